@@ -1,7 +1,8 @@
 // Package outbox keeps the letters that send has not delivered yet, and remembers for a while what became of them.
 //
 // A letter is one file: a line of JSON, and then its envelope. The time of the file is when the letter got its state.
-// A letter in parts has a second file, with their envelopes. The package neither opens nor sends an envelope.
+// A letter in parts has a second file, with their envelopes, and an empty file marks a letter that a newer one has followed.
+// The package neither opens nor sends an envelope.
 package outbox
 
 import (
@@ -33,14 +34,14 @@ const (
 	Waiting State = "waiting"
 	// Sent means that a later command has delivered the letter. Its envelope is gone.
 	Sent State = "sent"
-	// GivenUp means that the letter was refused or has waited too long. Its envelope is gone.
+	// GivenUp means that the letter was refused or has waited too long. It keeps its envelope and its parts, unless they are of no use.
 	GivenUp State = "given up"
 )
 
 const (
 	// TTL is how long a letter waits before its last try, and how long one that is GivenUp stays listed.
 	TTL = 7 * 24 * time.Hour
-	// sentTTL is how long the same text counts as a repeat of a letter that is Sent.
+	// sentTTL is how long a letter that is Sent stays listed.
 	sentTTL = 24 * time.Hour
 	// maxFile is the size limit of a letter's file, in bytes. It is twice the size of the largest message of send.
 	maxFile = 64 << 20
@@ -78,24 +79,33 @@ type Letter struct {
 	Name     string   `json:"name,omitzero"` // of the contact
 	Options  Options  `json:"way"`
 	Keys     [][]byte `json:"keys,omitzero"`   // of the recipient, when the letter was packed
-	Draft    bool     `json:"draft,omitzero"`  // the recipient's keys or limits were unknown, so it is encrypted for Identity
+	Draft    bool     `json:"draft,omitzero"`  // the recipient's keys were unknown, so it is encrypted for Identity
 	Reason   string   `json:"reason,omitzero"` // why it waits, or was given up
 
 	// NoFallback means that send has tried the letter without asking the sender's relay to stand in for Tor.
 	NoFallback bool `json:"noFallback,omitzero"`
 	// NextTry, if it is not zero, is the time before which other commands leave the letter alone.
 	NextTry time.Time `json:"nextTry,omitzero"`
-	// TooLarge means that a try was refused for the size of the letter, so that it holds up no smaller one. A Draft then
-	// waits for room for its parts.
+	// TooLarge means that a try was refused for the size of the letter, so that it holds up no smaller one.
 	TooLarge bool `json:"tooLarge,omitzero"`
-	// Resealed means that a Draft was posted whole, and got an error page that may be a proxy's.
-	Resealed bool `json:"resealed,omitzero"`
+	// Unconfirmed has the endpoints that may have stored the whole envelope.
+	Unconfirmed []string `json:"unconfirmed,omitzero"`
 	// Again means that no command can repeat the letter, because it has an id of its own.
 	Again bool `json:"again,omitzero"`
-	// Superseded means that a new message to the recipient has followed a letter that is Sent.
-	Superseded bool `json:"superseded,omitzero"`
-	// Upload is nil unless the letter is open, and its files go in parts.
+	// Resumes means that a letter that is Started waits if its send dies.
+	Resumes bool `json:"resumes,omitzero"`
+	// Content is the id that follows from the content, if the letter has another one because that id was taken.
+	Content string `json:"content,omitzero"`
+	// Whole is nil unless the envelope has files inside, which a later try can move into parts.
+	Whole *Whole `json:"whole,omitzero"`
+	// Upload is nil unless the files go in parts.
 	Upload *Upload `json:"upload,omitzero"`
+}
+
+// Whole describes an envelope that its sender can open again.
+type Whole struct {
+	Bytes int64  `json:"bytes"` // of the text and the files
+	Key   []byte `json:"key"`   // of the content, encrypted for the sender's identity
 }
 
 // stored is a Letter in its file. A letter in parts has its recipient in another member than "to". Releases that would
@@ -105,22 +115,31 @@ type stored struct {
 	Recipient did.ID `json:"recipient,omitzero"`
 }
 
-// Unattended returns the letter as it counts once its send has ended. An interrupted letter waits if no command can repeat it.
+// OutlivesSend reports whether the letter is Started, and waits if its send ends without a result.
+func (l Letter) OutlivesSend() bool { return l.State == Started && (l.Again || l.Resumes) }
+
+// Unattended returns the letter as it counts once its send has ended.
 func (l Letter) Unattended() Letter {
-	if l.State == Started && l.Again {
+	if l.OutlivesSend() {
 		l.State, l.Reason = Waiting, "its send was interrupted"
 	}
 	return l
 }
 
-// IsRepeatable reports whether the same text counts as a repeat of the letter.
-func (l Letter) IsRepeatable() bool {
-	return l.State != GivenUp && !l.Superseded && !l.IsForgotten() && !l.IsTooLate()
+// IsViable reports whether the letter is open, and not too late.
+func (l Letter) IsViable() bool { return l.IsOpen() && !l.IsTooLate() }
+
+// IsTooLate reports whether an open letter in parts has expired, and gets no last try: its recipient may be about to
+// remove the first parts, or only a repeat would have sent it.
+func (l Letter) IsTooLate() bool {
+	if l.Upload == nil || !l.IsOpen() || !l.IsExpired() {
+		return false
+	}
+	return len(l.Upload.Progress) > 0 || l.Unattended().State == Started
 }
 
-// IsTooLate reports whether the letter is in parts, and has expired. It gets no last try, because its recipient may have
-// removed the first parts.
-func (l Letter) IsTooLate() bool { return l.Upload != nil && l.IsExpired() }
+// IsRevivable reports whether the letter is given up and listed, and still has all that a new try needs.
+func (l Letter) IsRevivable() bool { return l.State == GivenUp && l.Size > 0 && !l.IsForgotten() }
 
 // IsOpen reports whether the letter may still be delivered.
 func (l Letter) IsOpen() bool { return l.State == Started || l.State == Waiting }
@@ -155,7 +174,10 @@ func (o Outbox) IDs() (ids []string, err error) {
 		return nil, nil
 	}
 	for _, f := range files {
-		id := strings.TrimSuffix(strings.TrimSuffix(f.Name(), lockSuffix), partsSuffix)
+		id := f.Name()
+		for _, suffix := range []string{lockSuffix, partsSuffix, followedSuffix} {
+			id = strings.TrimSuffix(id, suffix)
+		}
 		if digest, err := hex.DecodeString(id); err == nil && len(digest) == sha256.Size {
 			ids = append(ids, id)
 		}

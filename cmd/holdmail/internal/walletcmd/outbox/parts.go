@@ -52,6 +52,8 @@ type Progress map[string]Confirmed
 type Confirmed struct {
 	Parts int       `json:"parts"`
 	Since time.Time `json:"since"` // when it confirmed the first
+	// Receipt is the relay's newest, with which it can tell that it has lost one of these parts. It is "" at an older relay.
+	Receipt string `json:"receipt,omitzero"`
 }
 
 // Size returns the size of all parts, in bytes. It is 0 for a nil Upload.
@@ -148,14 +150,13 @@ func (s *Slot) CheckParts() error {
 	return cmp.Or(s.inPlace(), ErrNoParts)
 }
 
-// SaveProgress changes only the progress of the letter in the slot, which must be in parts.
+// SaveProgress changes only the progress of the letter in the slot, if that is in parts.
 func (s *Slot) SaveProgress(p Progress) error {
-	l, envelope, err := s.load()
-	if err != nil || l.Upload == nil {
-		return cmp.Or(err, ErrNoParts)
-	}
-	l.Upload.Progress = p
-	return s.Save(l, envelope)
+	return s.Change(func(l *Letter) {
+		if l.Upload != nil {
+			l.Upload.Progress = p
+		}
+	})
 }
 
 // HasParts reports false if a letter is known to lack its file of parts.

@@ -150,6 +150,16 @@ func (s *Slot) save(l Letter, envelope []byte) error {
 	return setTime(s.box.path(s.id)) // Windows may have set another when the file was closed
 }
 
+// Change saves the letter in the slot as edit leaves it, with the same envelope.
+func (s *Slot) Change(edit func(*Letter)) error {
+	l, envelope, err := s.load()
+	if err != nil {
+		return err
+	}
+	edit(&l)
+	return s.Save(l, envelope)
+}
+
 // Remove empties the slot. A power cut does not bring the letter back.
 func (s *Slot) Remove() error {
 	if err := s.inPlace(); err != nil {
@@ -160,13 +170,16 @@ func (s *Slot) Remove() error {
 	} else if err != nil {
 		return err
 	}
+	s.box.UnmarkFollowed(s.id)
 	return paths.SyncFolder(string(s.box))
 }
 
 // RemoveLeftovers removes the stale lock file of a letter, and any partial file that a killed command has left with it.
 // It does nothing while a command holds the lock.
 func (o Outbox) RemoveLeftovers(id string) {
-	o.IsBusy(id)
+	if !o.IsBusy(id) && !paths.Exists(o.path(id)) {
+		o.UnmarkFollowed(id)
+	}
 	o.RemoveStrayParts(id)
 }
 
@@ -185,5 +198,6 @@ func (o Outbox) IsBusy(id string) bool {
 
 // IsSending reports whether a letter's own send is at work on it, or whether any command uploads its parts.
 func (o Outbox) IsSending(l Letter) bool {
-	return (l.State == Started || l.Upload != nil) && o.IsBusy(l.ID)
+	isUpload := l.State == Waiting && l.Upload != nil
+	return (l.State == Started || isUpload) && o.IsBusy(l.ID)
 }

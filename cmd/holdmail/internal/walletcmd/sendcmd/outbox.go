@@ -19,12 +19,16 @@ import (
 type Outbox struct {
 	Cancel []string `placeholder:"ID" help:"Cancel the message with this id, also during its upload. Repeat the flag for several. \"all\" cancels every message that has not been sent, and \"given-up\" only those in that state."`
 	Send   bool     `help:"Try the waiting messages, and fetch no mail. This prints nothing if none waits, and exits with 75 while one still does."`
+	IDs    []string `arg:"" optional:"" name:"id" help:"With --send: also try this message again, which was given up."`
 	wallet.MailFlags
 }
 
 func (o Outbox) Validate() error {
 	if o.Send && len(o.Cancel) > 0 {
 		return errors.New("want either --send or --cancel")
+	}
+	if !o.Send && len(o.IDs) > 0 {
+		return errors.New("want --send or --cancel before each id")
 	}
 	return nil
 }
@@ -33,7 +37,7 @@ func (o Outbox) Validate() error {
 func (Outbox) Help() string {
 	return `A message waits in the outbox for seven days if the recipient's relay is down or busy. Each "holdmail send" and
 "holdmail read" tries it again, and "holdmail read --follow" keeps trying. Nothing is sent while no command runs.
-Files above 16 MiB go on only with --send, "holdmail read --follow" or the inbox, or if you repeat their command.`
+Files above 16 MiB go on only with --send, "holdmail read --follow" or the inbox.`
 }
 
 // Run lists, sends or cancels the letters. Only --send uses the network.
@@ -50,7 +54,11 @@ func (o Outbox) Run(ctx context.Context) error {
 	p := sending.NewRetrier(wallet.CorrespondentFlags{MailFlags: o.MailFlags})
 	switch {
 	case o.Send:
+		if err := p.Revive(o.IDs); err != nil {
+			return err
+		}
 		debug.SetGCPercent(wallet.FrugalGC)
+		p.Attended = wallet.IsTerminal(os.Stderr)
 		return cli.Interrupted(ctx, p.SendWaiting(cli.ShowTransfers(ctx)))
 	case len(o.Cancel) > 0:
 		return p.Cancel(ctx, o.Cancel)

@@ -56,7 +56,7 @@ func (b *Backlogs) List() (list []Backlog) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, e := range b.letters.current() {
-		if e.State == outbox.Started && e.Again && isInterrupted(e) {
+		if e.OutlivesSend() && isInterrupted(e) {
 			e.Letter = e.Unattended()
 		}
 		if e.State != outbox.Waiting {

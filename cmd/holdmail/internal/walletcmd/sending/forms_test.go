@@ -29,6 +29,7 @@ const roomyOffer = `{"uploadLimit":5242880,"room":268435456,"lifetime":604800}`
 
 var (
 	errorPage   = answer{status: 404, body: "<html>"}
+	noForm      = answer{status: 200, body: "<html>"}
 	rateLimited = answer{429, `{"error":"Rate limit exceeded"}`, "Retry-After: 60"}
 )
 
@@ -60,6 +61,16 @@ type formRelay struct {
 	requests []request
 	parts    map[[sha256.Size]byte][]byte
 	arrivals []arrival
+	losses   int  // how often it has lost its parts; this is also its receipt
+	isOld    bool // it gives no receipts
+}
+
+// lose makes the relay forget its parts, as after a restored backup.
+func (f *formRelay) lose() {
+	f.change(func() {
+		clear(f.parts)
+		f.losses++
+	})
 }
 
 func (f *formRelay) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -88,6 +99,17 @@ func (f *formRelay) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var a answer
 	if standIn != nil {
 		a = standIn(q)
+	}
+	var receipt string
+	f.change(func() {
+		if !f.isOld {
+			receipt = fmt.Sprint(f.losses)
+		}
+	})
+	if given := r.Header.Get("Holdmail-Receipt"); a.status <= 0 && given != "" && given != receipt {
+		a = answer{status: cmp.Or(-a.status, http.StatusPreconditionFailed), body: `{"error":"parts are lost"}`}
+	} else if a.status == 0 && q.kind == 'p' {
+		w.Header().Set("Holdmail-Receipt", receipt)
 	}
 	if a.status <= 0 && len(envelope) > 0 {
 		f.store(q, opened)
@@ -244,10 +266,10 @@ func (u uploading) edit(t *testing.T, change func(*outbox.Letter)) {
 		if !e.IsOpen() {
 			continue
 		}
-		wallettest.WantError(t, withSlot(e, func(slot *outbox.Slot, l outbox.Letter, envelope []byte) error {
-			change(&l)
-			return slot.Save(l, envelope)
-		}), "")
+		slot, err := e.box.Lock(e.ID)
+		wallettest.WantError(t, err, "")
+		wallettest.WantError(t, slot.Change(change), "")
+		slot.Unlock()
 	}
 }
 

@@ -100,8 +100,9 @@ func TestLabelsGoFromTheOutboxToTheFallback(t *testing.T) {
 func TestOtherLabelsMakeAnotherMessage(t *testing.T) {
 	s := newSend(t, deadRelay, deadRelay)
 	all := []outbox.Labels{{}, {Tag: "a"}, {Tag: "b"}, {Persona: "a"}, {Tag: "a", Persona: "a"}}
-	for _, labels := range slices.Concat(all, all) {
+	for _, labels := range all {
 		s.Tag, s.Persona = labels.Tag, labels.Persona
+		wallettest.WantTemporary(t, run(t, s), true)
 		wallettest.WantTemporary(t, run(t, s), true)
 	}
 	if got := len(NewRetrier(s.CorrespondentFlags).entries()); got != len(all) {

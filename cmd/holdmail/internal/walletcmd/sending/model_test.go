@@ -22,20 +22,21 @@ import (
 //
 //   - A relay gets a letter only when it has all its parts, and "sent" means that one has got it.
 //   - The message keeps its bytes until it has ended, so that its recipient sees it once.
-//   - A relay gets a confirmed part again only after a kill, or when it is old.
-//   - What waits arrives without its command, and nothing follows a cancellation.
+//   - A relay gets a confirmed part again only after a kill, when it is old or lost, or when its letter was given up.
+//   - What waits or was killed arrives without its command, also if it began whole. Nothing follows a cancellation.
+//   - What was given up can be tried again, unless it is damaged.
 //   - No parts stay without a letter.
 func TestTheOutboxKeepsItsPromisesForParts(t *testing.T) {
 	u := newUploading(t, 2)
 	wallettest.Printed(t, func() error {
 		rapid.Check(t, func(rt *rapid.T) {
 			u.Mail = t.TempDir()
-			h := &history{t: t, rt: rt, uploading: u, draft: album("hi", partsPerSave+2)}
+			h := &history{t: t, rt: rt, uploading: u, draft: album("hi", partsPerSave+2), hasLost: map[string]bool{}}
 			h.forgetParts()
-			steps := map[string]func(){"send": h.sendIt, "retry": h.retry, "cancel": h.cancel, "damage": h.damage, "day": h.waitADay, "week": h.waitAWeek}
+			steps := map[string]func(){"send": h.sendIt, "retry": h.retry, "cancel": h.cancel, "damage": h.damage, "day": h.waitADay, "week": h.waitAWeek, "lose": h.lose, "revive": h.revive}
 			h.sendIt()
 			for range rapid.IntRange(1, 5).Draw(rt, "steps") {
-				steps[rapid.SampledFrom(strings.Fields("day retry send retry send cancel damage week")).Draw(rt, "step")]()
+				steps[rapid.SampledFrom(strings.Fields("day retry lose send retry week send cancel damage revive")).Draw(rt, "step")]()
 			}
 			h.finish()
 		})
@@ -52,7 +53,9 @@ type history struct {
 
 	mu        sync.Mutex                            // guards confirmed during a command
 	confirmed map[string]map[[sha256.Size]byte]bool // the parts that the sender knows each relay to have
+	hasLost   map[string]bool                       // the relays that refuse the sender's receipt
 	letter    *[sha256.Size]byte                    // the envelope that has arrived, until the message ends
+	isDamaged bool                                  // the letter may lose its content
 	isHarmed  bool                                  // the open letter may be given up
 }
 
@@ -64,7 +67,7 @@ type trouble struct {
 
 func (h *history) drawTroubles() (troubles []trouble) {
 	for range h.relays {
-		what := rapid.SampledFrom(strings.Fields("down kill none interrupt page full unconfirmed cancel")).Draw(h.rt, "trouble")
+		what := rapid.SampledFrom(strings.Fields("down kill none lose interrupt page full unconfirmed cancel")).Draw(h.rt, "trouble")
 		troubles = append(troubles, trouble{rapid.SampledFrom([]int{3, len(h.draft.files), partsPerSave + 1, -1, 0}).Draw(h.rt, "after"), what})
 	}
 	return troubles
@@ -92,6 +95,8 @@ func (h *history) run(troubles []trouble, run func(context.Context) error) (isKi
 			h.mu.Lock()
 			defer h.mu.Unlock()
 			switch {
+			case q.kind == 'w' && troubles[i].After < 0 && troubles[i].What == "page":
+				return errorPage
 			case q.kind == 'w':
 				return proxyLimit
 			case isCancelled && q.kind != 'g':
@@ -105,6 +110,12 @@ func (h *history) run(troubles []trouble, run func(context.Context) error) (isKi
 			}
 			switch what := troubles[i].What; {
 			case !isHit || what == "none" || what == "cancel" && q.kind == 'g':
+			case what == "lose":
+				if posts == troubles[i].After+1 {
+					f.lose()
+					clear(h.confirmed[f.url])
+					h.hasLost[f.url] = true
+				}
 			case what == "kill" && atKill == "":
 				atKill = h.t.TempDir()
 				copyFolder(h.t, h.Mail, atKill)
@@ -122,7 +133,10 @@ func (h *history) run(troubles []trouble, run func(context.Context) error) (isKi
 			default:
 				return map[string]answer{"down": relayOff, "kill": relayOff, "page": errorPage, "full": mailboxFull, "unconfirmed": {status: -relayOff.status}}[what]
 			}
-			if q.kind == 'p' {
+			if q.kind == 'p' && q.Header.Get("Holdmail-Receipt") == "" {
+				h.hasLost[f.url] = false
+			}
+			if q.kind == 'p' && !h.hasLost[f.url] {
 				h.confirmed[f.url][q.digest] = true
 			}
 			return answer{}
@@ -176,7 +190,13 @@ func (h *history) check(isSent bool) {
 	if e.State == outbox.GivenUp && !h.isHarmed {
 		h.rt.Fatalf("the message is given up: %s", e.Reason)
 	}
-	if !isOpen && e.State != outbox.Sent {
+	if e.State == outbox.GivenUp && !h.isDamaged && !e.IsRevivable() {
+		h.rt.Fatalf("the message has lost its files: %s", e.Reason)
+	}
+	if e.State == outbox.GivenUp {
+		h.forgetConfirmations()
+	}
+	if !isOpen && e.State != outbox.Sent && !e.IsRevivable() {
 		h.letter = nil
 	}
 	if left, _ := filepath.Glob(filepath.Join(string(outbox.In(h.Mail)), "*.parts")); e.Upload == nil && len(left) > 0 {
@@ -187,11 +207,14 @@ func (h *history) check(isSent bool) {
 func (h *history) sendIt() {
 	s := h.Send
 	s.NoOutbox = rapid.IntRange(0, 3).Draw(h.rt, "flag") == 3
-	if e, isOpen := h.open(); !isOpen && e.State != outbox.Sent || e.IsExpired() && e.Upload != nil {
-		h.letter, h.isHarmed = nil, false
+	if e, _ := h.open(); !e.IsViable() {
+		h.letter, h.isHarmed, h.isDamaged = nil, false, false
 	}
 	isKilled, err := h.run(h.drawTroubles(), func(ctx context.Context) error { return s.sendDraft(ctx, h.draft) })
 	h.check(err == nil && !isKilled)
+	if e, _ := h.open(); isKilled && !s.NoOutbox && e.Upload != nil && e.Unattended().State == outbox.Started {
+		h.rt.Fatal("a killed upload needs its repeat")
+	}
 }
 
 func (h *history) retry() {
@@ -224,7 +247,23 @@ func (h *history) damage() {
 		parts[at] ^= 1
 	}
 	wallettest.WantError(h.t, os.WriteFile(path, parts, 0o600), "")
-	h.isHarmed = true
+	h.isHarmed, h.isDamaged = true, true
+}
+
+// lose lets the relays lose all parts, and know that.
+func (h *history) lose() {
+	h.forgetConfirmations()
+	for _, f := range h.relays {
+		f.lose()
+		h.hasLost[f.url] = true
+	}
+}
+
+func (h *history) revive() {
+	if e, _ := h.open(); e.IsRevivable() {
+		wallettest.WantError(h.t, h.retrier().Revive([]string{e.ID}), "")
+		h.isHarmed = h.isDamaged
+	}
 }
 
 func (h *history) forgetConfirmations() {
@@ -262,10 +301,13 @@ func (h *history) waitAWeek() {
 func (h *history) finish() {
 	h.edit(h.t, func(l *outbox.Letter) { l.NextTry = time.Time{} })
 	before, _ := h.open()
-	h.run(slices.Repeat([]trouble{{What: "none"}}, len(h.relays)), func(ctx context.Context) error { return h.retrier().SendWaiting(ctx) })
-	h.check(false)
-	isWhole := before.Upload == nil && !before.Draft // as after a post that has stayed unconfirmed
-	if after, _ := h.open(); before.State == outbox.Waiting && !isWhole && !h.isHarmed && after.State != outbox.Sent {
+	for range 2 { // the first round may give an expired letter up
+		h.run(slices.Repeat([]trouble{{What: "none"}}, len(h.relays)), func(ctx context.Context) error { return h.retrier().SendWaiting(ctx) })
+		h.check(false)
+		h.revive()
+	}
+	isDue := before.Unattended().State == outbox.Waiting || before.IsRevivable()
+	if after, _ := h.open(); isDue && !h.isDamaged && after.State != outbox.Sent {
 		h.rt.Fatalf("the letter has waited, and is now %s: %s", after.State, after.Reason)
 	}
 }

@@ -1,6 +1,7 @@
 package sending
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,9 +16,6 @@ import (
 // usualWholeBytes is the size of a draft that a relay with its defaults takes in one envelope.
 const usualWholeBytes = 2.9e6
 
-// briefOutage is how long a sealed draft waits before a failed query counts as possibly permanent.
-const briefOutage = time.Minute
-
 // shape is the form in which the outbox keeps a draft.
 type shape int
 
@@ -25,17 +23,14 @@ const (
 	unfitting shape = iota // no relay takes it
 	whole
 	inParts
-	sealed // encrypted for its sender, until a retry knows more
+	sealed // encrypted for its sender, until a retry has the recipient's keys
 )
 
-// choice is what the recipient's relays have said about a draft.
+// choice is what the recipient's relays have said about a new draft.
 type choice struct {
 	shape shape
 	// held has an error if a post would be in vain: the draft is unfitting, or a relay is down.
 	held try
-	// isBlind means that the draft is whole only for lack of an offer, which the relay may give later.
-	isBlind    bool
-	wasRefused bool // the argument of choose
 }
 
 // unfit is the error for a relay that cannot take a message by what it says at present.
@@ -48,42 +43,56 @@ func isUnfit(err error) bool {
 	return ok
 }
 
-// choose asks the relays in order, once each, until one takes the draft. wasRefused means that its whole envelope was too large.
-func (p *parcel) choose(ctx context.Context, wasRefused bool) choice {
-	d, c := p.draft, choice{wasRefused: wasRefused}
-	fitsUsually := d.Bytes() <= usualWholeBytes && !wasRefused
-	if d.fileBytes() == 0 || fitsUsually {
-		return choice{shape: whole}
+// shapeAt returns the shape in which a route takes the message now. It is the one rule for a new draft and for each try of
+// a whole envelope: whole, unless the offer or a refusal rules that out, and otherwise in parts.
+func (p *parcel) shapeAt(ctx context.Context, route did.Route) (shape, error) {
+	r := p.relayOf(route)
+	if r.takesWhole || !p.needsOffer() {
+		return whole, nil
 	}
-	mayBeWhole := !d.isLarge() && !wasRefused
+	offer, err := p.offerOf(ctx, route)
+	switch {
+	case p.draft.isLarge():
+	case err == nil:
+		r.takesWhole = cmp.Or(int64(len(p.envelope)), p.draft.leastEnvelope()) <= offer.UploadLimit
+	case isUnfit(err), errors.Is(err, transport.ErrSilent), p.isLastTry():
+		r.takesWhole = true
+	default: // an agent may fail every request but a post
+		r.takesWhole = r.line.HasConnected() && r.line.Probe(ctx) != transport.Absent
+	}
+	if r.takesWhole {
+		return whole, nil
+	}
+	if err == nil {
+		err = checkRoom(offer, route, p.messageBytes())
+	}
+	if err != nil {
+		return unfitting, err
+	}
+	return inParts, nil
+}
+
+// needsOffer reports whether a relay is asked before it gets a post. A post to a relay that is off can stay unconfirmed,
+// which would keep the parts from a second relay, so with several relays a smaller message asks too.
+func (p *parcel) needsOffer() bool {
+	limit := int64(usualWholeBytes)
+	if len(p.party.Routes) > 1 {
+		limit = partBytes
+	}
+	return p.canSplit() && p.messageBytes() > limit
+}
+
+// choose asks the relays in order, once each, until one takes a new draft.
+func (p *parcel) choose(ctx context.Context) (c choice) {
 	once := p.letterSender
 	once.Until = time.Time{}
 	c.held = once.overRoutes(ctx, p.party.Routes, p.retrier.Silences, func(route did.Route) try {
-		return timed(func() error {
-			offer, err := p.offerOf(ctx, route)
-			if errors.Is(err, cli.ErrNoTor) && p.Fallback != "" && !d.isLarge() {
-				err = withoutParts(errFallback)
-			}
-			lacksOffer := isUnfit(err) || errors.Is(err, transport.ErrSilent)
-			if mayBeWhole && p.needsProbe(route, err) {
-				if away := p.relayOf(route).line.Probe(ctx); away != nil {
-					return away
-				}
-				lacksOffer = true
-			}
-			fitsOffer := err == nil && d.leastEnvelope() <= offer.UploadLimit
-			switch {
-			case mayBeWhole && (lacksOffer || fitsOffer):
-				c.shape, c.isBlind = whole, errors.Is(err, transport.ErrNoOffer)
-				return nil
-			case err != nil:
-				return err
-			}
-			c.shape = inParts
-			return checkRoom(offer, route, d.Bytes())
+		return timed(func() (err error) {
+			c.shape, err = p.shapeAt(ctx, route)
+			return err
 		})
 	})
-	switch {
+	switch d := p.draft; {
 	case c.held.err == nil:
 	case !cli.IsTemporary(c.held.err) && ctx.Err() == nil:
 		return choice{held: c.held}
@@ -91,10 +100,8 @@ func (p *parcel) choose(ctx context.Context, wasRefused bool) choice {
 		return choice{held: try{err: fmt.Errorf("the message is too large: it has %s, and no relay takes more than %s", roundedUp(d.Bytes()), cli.FileSize(MaxDraftBytes))}}
 	case d.isLarge():
 		c.shape = inParts
-	case p.mayWaitSealed:
-		c.shape = sealed
 	default:
-		c.shape, c.isBlind = whole, true
+		c.shape = whole
 	}
 	if c.shape != inParts {
 		return c
@@ -105,40 +112,15 @@ func (p *parcel) choose(ctx context.Context, wasRefused bool) choice {
 	return c
 }
 
-// needsProbe reports whether the failed query of a sealed draft leaves open if the relay is there. A proxy may answer in
-// place of a relay that is off, and an agent may fail every request but a post.
-func (p *parcel) needsProbe(route did.Route, err error) bool {
-	if !p.letter.Draft || !p.mayWaitSealed {
-		return false
-	}
-	if errors.Is(err, transport.ErrNoOffer) {
-		return p.letter.Resealed
-	}
-	hasFailed := cli.IsTemporary(err) && !errors.Is(err, transport.ErrSilent)
-	return hasFailed && p.relayOf(route).line.HasConnected() && time.Since(p.letter.Since) > briefOutage
-}
-
-// keepAsking repeats choose while a relay is down, for as long as --retry allows. A draft that is then still whole is
-// posted all the same.
-func (p *parcel) keepAsking(ctx context.Context, c choice) choice {
-	c.held.err = p.retryAfter(ctx, c.held.err, func() error {
-		c = p.choose(ctx, c.wasRefused)
-		return c.held.err
-	})
-	if c.shape == whole {
-		c.held = try{}
-	}
-	return c
-}
-
 // leastEnvelope returns a size that the draft's whole envelope exceeds. A file is encoded in base64 twice, and the text once.
 func (d Draft) leastEnvelope() int64 { return d.fileBytes()*16/9 + int64(len(d.Text))*4/3 }
 
 // relay is what one try knows of a route.
 type relay struct {
-	line     *transport.Line
-	offer    *transport.Offer // nil until the relay has given one
-	restarts int              // how often its parts were too old
+	line       *transport.Line
+	offer      *transport.Offer // nil until the relay has given one
+	takesWhole bool             // as far as the relay has shown before a post
+	restarts   int              // how often its parts were too old, or lost
 }
 
 func (p *parcel) relayOf(route did.Route) *relay {
@@ -174,10 +156,12 @@ func (p *parcel) offerOf(ctx context.Context, route did.Route) (transport.Offer,
 		return *r.offer, nil
 	}
 	offer, err := r.line.Offer(ctx, p.party.ID)
-	if errors.Is(err, transport.ErrNoOffer) {
+	switch {
+	case errors.Is(err, transport.ErrNoOffer):
 		return none, withoutParts(fmt.Errorf("%s takes no parts, because %w", relayAt(route), err))
-	}
-	if err == nil {
+	case errors.Is(err, cli.ErrNoTor) && p.Fallback != "" && p.messageBytes() <= MaxWholeBytes:
+		return none, withoutParts(errFallback)
+	case err == nil:
 		r.offer = &offer
 	}
 	return offer, err

@@ -96,7 +96,7 @@ func TestALetterWaitsBehindOneThatWaitsForAnother(t *testing.T) {
 
 func TestAFailedRepeatKeepsItsPlace(t *testing.T) {
 	p := newPenPals(t, relayOff)
-	p.sendLater(t, 2, 3, 2)
+	p.sendLater(t, 2, 3, 3)
 	p.wantPosts(t, 2, 2, 2)
 	p.theirs.answer.Store(stored)
 	p.read(t)
@@ -105,7 +105,7 @@ func TestAFailedRepeatKeepsItsPlace(t *testing.T) {
 
 func TestARepeatOfASmallLetterLetsNoLargeOneOvertake(t *testing.T) {
 	p := newPenPals(t, mailboxFull)
-	p.sendLater(t, 10, 1, 9)
+	p.sendLater(t, 10, 9, 1)
 	p.theirs.takePosts()
 	p.theirs.answer.Store(stored)
 	wallettest.WantError(t, run(t, p.letter(1)), "")
@@ -166,12 +166,18 @@ func TestALetterThatIsTooLargeHoldsUpNoSmallerOne(t *testing.T) {
 		p.wantPosts(t, 8)
 	})
 	t.Run("after a repeat", func(t *testing.T) {
-		leave(t, p.letter(6))
+		p := newPenPals(t, relayOff)
+		p.sendLater(t, 9)
+		p.limitTo(9)
 		wallettest.WantError(t, run(t, p.letter(9)), "still waits")
-		p.wantPosts(t, 9, 10, 6)
+		wallettest.WantError(t, run(t, p.letter(6)), "")
+		p.wantPosts(t, 9, 9, 9, 6)
 	})
 	t.Run("after the time of --retry", func(t *testing.T) {
-		leave(t, p.letter(5))
+		p := newPenPals(t, relayOff)
+		p.sendLater(t, 9, 5)
+		p.theirs.takePosts()
+		p.limitTo(9)
 		late := p.retrier()
 		late.until = time.Now().Add(-time.Second)
 		wallettest.Printed(t, func() error { late.RetryAll(t.Context(), false); return nil })

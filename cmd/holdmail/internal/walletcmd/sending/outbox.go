@@ -29,7 +29,9 @@ func (p Retrier) List() (letters []Listed, err error) {
 	entries, err := p.allEntries()
 	for _, e := range entries {
 		if e.err != nil || !e.IsForgotten() {
-			letters = append(letters, e.listed())
+			l := e.listed()
+			l.Reason += p.revivalAdvice(e.Letter)
+			letters = append(letters, l)
 		}
 	}
 	return letters, err
@@ -55,16 +57,16 @@ func (e entry) listed() Listed {
 	switch {
 	case e.err != nil:
 		l.State, l.Since, l.Reason = "damaged", time.Time{}, e.err.Error()
+	case isSending:
+		l.State, l.Reason = "sending", ""
 	case e.IsTooLate():
 		l.State, l.Reason = "expired", "the next send or read gives it up"
 	case e.State == outbox.Waiting && e.IsExpired():
 		l.State, l.Reason = "expired", "it gets one more try; at first, "+e.Reason
-	case isSending:
-		l.State, l.Reason = "sending", ""
 	case e.State == outbox.Started:
 		l.State, l.Reason = "interrupted", "it goes only if you repeat its command"
 	}
-	if u := e.Upload; u != nil {
+	if u := e.Upload; u != nil && e.IsOpen() {
 		l.Reason = strings.TrimSuffix(fmt.Sprintf("%s of %s uploaded; %s", cli.FileSize(u.Uploaded()), cli.FileSize(u.Bytes), l.Reason), "; ")
 	}
 	return l
@@ -85,7 +87,8 @@ func (p Retrier) SendWaiting(ctx context.Context) error {
 	p.retry(ctx, func(l outbox.Letter) bool { return l.Unattended().State != outbox.Started || l.IsTooLate() })
 	waits := func(e entry) bool {
 		isCancelled := e.Upload != nil && !e.box.HasParts(e.ID)
-		return !isCancelled && (e.State == outbox.Waiting || e.Again && isInterrupted(e))
+		hasDied := e.OutlivesSend() && isInterrupted(e)
+		return !isCancelled && (e.State == outbox.Waiting || hasDied)
 	}
 	switch left := p.entries(); {
 	case slices.ContainsFunc(left, waits):
@@ -94,6 +97,52 @@ func (p Retrier) SendWaiting(ctx context.Context) error {
 		return errors.New(`mail was given up; "holdmail outbox" lists it`)
 	}
 	return nil
+}
+
+// Revive makes letters that are given up wait for another seven days. A name is an id as List gives it. If one is unknown
+// or cannot be tried, Revive changes none. It leaves a waiting letter as it is.
+func (p Retrier) Revive(names []string) error {
+	entries, err := p.allEntries()
+	if err != nil {
+		return err
+	}
+	var chosen []entry
+	for _, name := range names {
+		i := slices.IndexFunc(entries, func(e entry) bool { return e.hasID(name) && !e.IsForgotten() })
+		switch {
+		case i < 0:
+			return unknownID(name)
+		case entries[i].IsRevivable():
+			chosen = append(chosen, entries[i])
+		case entries[i].Unattended().State != outbox.Waiting:
+			return fmt.Errorf("%s is listed as %q, and only a new send can send it", entries[i], entries[i].listed().State)
+		}
+	}
+	for _, e := range chosen {
+		if err := withSlot(e, e.revive); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e entry) revive(slot *outbox.Slot, l outbox.Letter, envelope []byte) error {
+	e.box.MarkFollowed(e.ID) // newer messages may have gone meanwhile; see markOlder for a failure
+	l.State, l.Since, l.Reason = outbox.Waiting, time.Now(), "it was given up, and is tried again"
+	if err := slot.Save(l, envelope); err != nil {
+		return err
+	}
+	e.warnOfState(e.copy().Reopen())
+	return nil
+}
+
+// hasID reports whether name is the letter's id as List gives it, or more of that id.
+func (e entry) hasID(name string) bool {
+	return len(name) >= shortIDLength && strings.HasPrefix(e.ID, name)
+}
+
+func unknownID(name string) error {
+	return fmt.Errorf("no message has the id %s: \"holdmail outbox\" lists them", displayname.Quote(name))
 }
 
 // allGivenUp names the letters that are given up. Their ids would also cancel those that the user has sent again since.
@@ -117,11 +166,11 @@ func cancel(ctx context.Context, entries []entry, names []string) error {
 		case allGivenUp:
 			return e.State == outbox.GivenUp
 		}
-		return len(name) >= shortIDLength && strings.HasPrefix(e.ID, name)
+		return e.hasID(name)
 	}
 	for _, name := range names {
 		if name != "all" && name != allGivenUp && !slices.ContainsFunc(entries, func(e entry) bool { return means(name, e) }) {
-			return fmt.Errorf("no message has the id %s: \"holdmail outbox\" lists them", displayname.Quote(name))
+			return unknownID(name)
 		}
 	}
 	var chosen []entry
@@ -129,7 +178,8 @@ func cancel(ctx context.Context, entries []entry, names []string) error {
 		if !slices.ContainsFunc(names, func(name string) bool { return means(name, e) }) {
 			continue
 		}
-		if chosen = append(chosen, e); e.Upload != nil {
+		chosen = append(chosen, e)
+		if e.Upload != nil && e.IsOpen() {
 			defer e.box.StopUpload(e.ID)()
 		}
 	}
@@ -153,7 +203,7 @@ func cancelLetter(ctx context.Context, e entry) error {
 	case l.State == outbox.Sent:
 		return fmt.Errorf("the message %s cannot be cancelled: it was sent on %s", e.ID[:shortIDLength], dateOf(l.Since))
 	case e.State == outbox.GivenUp && l.IsOpen():
-		return fmt.Errorf("the message %s stays, because its command was repeated meanwhile", e.ID[:shortIDLength])
+		return fmt.Errorf("the message %s stays, because it is being sent again", e.ID[:shortIDLength])
 	}
 	state := sent.Cancelled
 	if l.State == outbox.GivenUp {

@@ -12,7 +12,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
-	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
@@ -43,8 +42,10 @@ type outgoing struct {
 	leavesOthers bool
 
 	hashed    fingerprint   // of the draft
+	content   string        // the id that follows from hashed and the parties
 	at        entry         // the letter's location; only box and ID are set
 	chosen    *choice       // nil until the relays have been asked
+	wasRepeat bool          // locate has found a letter to repeat
 	hasCopied bool          // this command has saved the copy
 	earlier   outbox.Letter // the letter that this one repeats, or the zero value
 
@@ -59,9 +60,8 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 		return err
 	}
 	o.hashed = o.draft.fingerprint(o.options.Labels)
-	box, id := o.locate(p)
-	o.at = entry{Letter: outbox.Letter{ID: id}, box: box, warnings: o.Warnings}
-	o.slot, o.errSave = awaitSlot(ctx, box, id)
+	o.lock(ctx, p)
+	box, id := o.at.box, o.at.ID
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -72,6 +72,7 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	switch {
 	case err == nil:
 		o.keepCopy()
+		o.markOlder(p)
 	case o.earlier.State == outbox.Waiting:
 		err = fmt.Errorf("%w; %s", err, stillWaits)
 	default:
@@ -94,9 +95,6 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 		var t try
 		if left, t.err = o.sendOlder(ctx, p, isOlder); t.err == nil {
 			t = o.try(ctx)
-		}
-		if t.err == nil && o.earlier.State == "" {
-			p.supersede(isOlder)
 		}
 		err = o.conclude(ctx, t)
 		if saved, unsaved := box.Letter(id); t.doubtful && unsaved == nil && saved.State == outbox.Waiting {
@@ -126,23 +124,6 @@ func (o *outgoing) untimed(work func() error) error {
 // isLeftToRetrier reports whether the letter waits for its first try.
 func (o *outgoing) isLeftToRetrier() bool { return o.leavesUpload && o.letter.Upload != nil }
 
-// locate returns the outbox and id for the letter. A repeat uses the original letter's, even if the identity has been
-// replaced since.
-func (o *outgoing) locate(p Retrier) (outbox.Outbox, string) {
-	idFrom := func(from did.ID) string { return outbox.ID(o.hashed.digest(from, did.Party{ID: o.to.DID})) }
-	own := outbox.In(string(o.mail))
-	for _, e := range p.entries() {
-		from := o.from()
-		if from != "" && e.box != own {
-			from = e.Identity
-		}
-		if e.To == o.to.DID && e.IsRepeatable() && e.ID == idFrom(from) {
-			return e.box, e.ID
-		}
-	}
-	return own, idFrom(o.from())
-}
-
 // prepare reuses the envelope of the letter that this one repeats, or else encrypts and saves a new one.
 func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 	earlier := o.loadEarlier()
@@ -150,6 +131,9 @@ func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 	o.keepTor(ctx, p)
 	o.letter = outbox.Letter{ID: o.at.ID, State: outbox.Started, Since: time.Now(), To: o.to.DID, Name: o.to.Name, Options: o.options, Keys: keysOf(o.party)}
 	o.letter.Again = o.draft.salt != ""
+	if o.content != o.at.ID {
+		o.letter.Content = o.content
+	}
 	if o.Identity != nil {
 		o.letter.Identity = o.Identity.DID()
 	}
@@ -159,14 +143,43 @@ func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 		o.letter.TooLarge = o.earlier.TooLarge
 	}
 	if o.earlier.State != "" && !o.earlier.Draft && (o.errLookup != nil || hasKeys(o.party, o.earlier.Keys)) {
-		o.letter.Keys = o.earlier.Keys
-		o.envelope = earlier
-		if o.earlier.Upload != nil { // a repeat does not prolong the time in which the recipient keeps the first parts
-			o.letter.Upload, o.letter.Since = o.earlier.Upload, o.earlier.Since
-		}
+		o.reuse(earlier)
 		return nil
 	}
 	return o.packAnew(ctx)
+}
+
+// reuse makes the letter go on with the envelope of the one that it repeats.
+func (o *outgoing) reuse(envelope []byte) {
+	l, earlier := &o.letter, o.earlier
+	o.envelope = envelope
+	l.Keys, l.Whole, l.Upload, l.Unconfirmed = earlier.Keys, earlier.Whole, earlier.Upload, earlier.Unconfirmed
+	if l.Whole == nil && l.Upload == nil {
+		l.Unconfirmed = o.endpoints() // its tries have kept no record
+	}
+	switch {
+	case l.Upload == nil:
+	case earlier.IsExpired(): // it never began
+		l.Since = time.Now()
+	default: // a repeat does not prolong the time in which the recipient keeps the first parts
+		l.Since = earlier.Since
+	}
+	if earlier.State == outbox.Started && o.outlivesDeath() {
+		o.save()
+	}
+}
+
+func (o *outgoing) endpoints() (uris []string) {
+	for _, route := range o.party.Routes {
+		uris = append(uris, route.URI)
+	}
+	return uris
+}
+
+// outlivesDeath reports whether the letter is an upload that the outbox finishes if this process dies. A script can repeat
+// a smaller message, which would then arrive twice.
+func (o *outgoing) outlivesDeath() bool {
+	return !o.noOutbox && (o.letter.Upload != nil || o.draft.fileBytes() > partBytes)
 }
 
 // packAnew encrypts and saves the draft, unless a send without the outbox has left its envelope.
@@ -178,7 +191,7 @@ func (o *outgoing) packAnew(ctx context.Context) error {
 		o.envelope = o.loadUnsent()
 	}
 	if o.envelope != nil {
-		o.earlier.State = outbox.Started
+		o.earlier.State, o.letter.Unconfirmed = outbox.Started, o.endpoints()
 		o.startCopy()
 		o.save()
 		return nil
@@ -189,7 +202,7 @@ func (o *outgoing) packAnew(ctx context.Context) error {
 	if c.shape == unfitting {
 		return c.held.err
 	}
-	err := o.untimed(func() error { return o.pack(ctx, c) })
+	err := o.untimed(func() error { return o.pack(ctx, c.shape) })
 	switch {
 	case err != nil && c.shape == sealed:
 		return notKept(c.held.err, err)
@@ -206,15 +219,10 @@ func (o *outgoing) packAnew(ctx context.Context) error {
 
 // chooseOnce returns the shape for the draft. Only its first call asks the relays.
 func (o *outgoing) chooseOnce(ctx context.Context) choice {
-	hasKey := o.Identity != nil && o.Identity.AgreementKey() != nil
-	o.mayWaitSealed = hasKey && (!o.noOutbox || o.earlier.State == outbox.Waiting)
 	switch {
 	case o.chosen != nil:
 	case o.errLookup == nil:
-		// A draft that can wait is saved before the relays are asked again.
-		if o.chosen = new(o.choose(ctx, false)); o.chosen.shape == whole {
-			o.chosen = new(o.keepAsking(ctx, *o.chosen))
-		}
+		o.chosen = new(o.choose(ctx))
 	case o.draft.isLarge():
 		o.chosen = &choice{held: try{err: withoutParts(errNeedsLookup)}}
 	default:
@@ -228,7 +236,9 @@ func (o *outgoing) loadEarlier() []byte {
 	var last outbox.Letter
 	if o.slot != nil {
 		l, envelope, err := o.slot.Load()
-		if err == nil && l.IsRepeatable() && (l.Upload == nil || o.slot.CheckParts() == nil) {
+		isIntact := l.Upload == nil || o.slot.CheckParts() == nil
+		isJustSent := o.wasRepeat && l.State == outbox.Sent // another command has sent it while this one waited for the lock
+		if err == nil && isIntact && (l.IsViable() || isJustSent) {
 			o.earlier = l
 			return envelope
 		}
@@ -294,6 +304,7 @@ func (o *outgoing) saveAnew() error {
 func (o *outgoing) isForgetful() bool { return o.noOutbox && o.letter.Again }
 
 func (o *outgoing) save() {
+	o.letter.Resumes = o.outlivesDeath()
 	switch {
 	case o.isForgetful():
 		o.errSave = errors.New("--again makes a new message each time")
@@ -318,10 +329,6 @@ func (o *outgoing) try(ctx context.Context) try {
 	o.OnFallback = func() { o.letter.NoFallback = false }
 	t := o.postOnceAnswered(ctx)
 	t.delay += o.lookupTime
-	_, noForm := o.to.DID.Party()
-	if t.tooLarge && !o.mayRepack(t) && o.letter.Upload == nil && o.draft.fileBytes() > 0 && noForm == nil {
-		t.err = fmt.Errorf("%w; its envelope may have arrived before, so only a new message, with --again, can go in parts", t.err)
-	}
 	return t
 }
 
@@ -330,11 +337,16 @@ func (o *outgoing) postOnceAnswered(ctx context.Context) try {
 	if o.chosen == nil || o.chosen.held.err == nil {
 		return o.post(ctx)
 	}
-	c := o.keepAsking(ctx, *o.chosen)
-	if c.held.err == nil && c.shape != o.chosen.shape {
-		c.held.err = o.repack(ctx, c)
+	held := o.chosen.held
+	err := o.retryAfter(ctx, held.err, func() error {
+		held = o.choose(ctx).held
+		return held.err
+	})
+	if err != nil {
+		held.err = err
+		return held
 	}
-	return o.postUnlessHeld(ctx, c)
+	return o.post(ctx)
 }
 
 // conclude settles the letter after attempt t, updates the outbox, and returns the command's error.
@@ -353,34 +365,53 @@ func (o *outgoing) conclude(ctx context.Context, t try) error {
 		return o.concludeRepeat(t)
 	case o.letter.State == outbox.Started && o.errSave != nil:
 		return fmt.Errorf("%w; the message may have arrived, so a repeat may show it twice: %v", t.err, o.errSave)
-	case o.letter.State == outbox.Started && o.letter.Again:
-		return cli.Temporary(o.waiting(t.err))
 	case o.letter.State == outbox.Started:
-		return fmt.Errorf("%w; the message may not have arrived: repeat the command to send it, and it is shown once", t.err)
+		return o.concludeInterrupted(ctx, t.err)
 	case o.letter.State == outbox.GivenUp && isLost(t.err):
 		return o.giveUp(t.err)
 	case o.letter.State == outbox.GivenUp:
 		if o.earlier.State == "" {
 			o.forget()
+		} else {
+			o.holdBack() // after a failure, a later try meets the same refusal
 		}
 		o.endFirstTry(sent.Refused)
 		return t.err
 	case o.noOutbox && isInParts && !o.isForgetful():
 		return fmt.Errorf("%w; the upload goes on only if you repeat the command %s", t.err, whenAgain(t.err))
 	case o.noOutbox:
-		if o.isBlind && o.mayRepack(t) { // so that a repeat asks the relays again
+		if o.canSplit() && len(o.letter.Unconfirmed) == 0 { // so that a repeat may choose another shape at any relay
 			o.unsent().Forget()
 		}
 		o.endFirstTry(sent.NotSent)
 		return fmt.Errorf("%w; the message is not put into the outbox, so send it again %s", t.err, whenAgain(t.err))
 	}
-	o.save()
-	if o.errSave != nil {
+	isKept := o.errSave == nil && o.letter.Resumes
+	if o.save(); o.errSave != nil && !isKept {
 		o.endFirstTry(sent.NotSent)
 		return notKept(t.err, o.errSave)
 	}
 	o.unsent().Forget() // the file rarely exists, and expires if this fails
 	return o.waiting(t.err)
+}
+
+// concludeInterrupted is conclude for a letter whose first send has got a signal. After Ctrl-C it goes only with a repeat.
+func (o *outgoing) concludeInterrupted(ctx context.Context, err error) error {
+	if o.letter.Again || (o.letter.Resumes && cli.IsTerminated(ctx)) {
+		return cli.Temporary(o.waiting(err))
+	}
+	if errSave := o.holdBack(); errSave != nil {
+		return cli.Temporary(o.retrier.withCancelAdvice(o.waiting(fmt.Errorf("%w, and that cannot be saved: %v", err, errSave)), o.at))
+	}
+	return fmt.Errorf("%w; the message may not have arrived: repeat the command to send it, and it is shown once", err)
+}
+
+// holdBack keeps the outbox from finishing the saved letter by itself.
+func (o *outgoing) holdBack() error {
+	if !o.letter.Resumes || o.slot == nil {
+		return nil
+	}
+	return o.slot.Change(func(l *outbox.Letter) { l.Resumes, l.Unconfirmed = false, o.letter.Unconfirmed })
 }
 
 // waiting adds to an error that the letter waits, and what sends it.
@@ -394,12 +425,12 @@ func (o *outgoing) waiting(err error) error {
 // giveUp saves that the letter is given up, and adds that to the error.
 func (o *outgoing) giveUp(err error) error {
 	if !o.isForgetful() {
-		finish(o.slot, entry{Letter: o.letter, box: o.at.box, warnings: o.Warnings}, o.letter)
+		finish(o.slot, entry{Letter: o.letter, box: o.at.box, warnings: o.Warnings}, o.letter, o.envelope)
 	}
 	if isLost(err) {
 		return fmt.Errorf("the message is given up, because %w; repeat the command to send it anew", err)
 	}
-	return fmt.Errorf("%w; the message is given up", err)
+	return fmt.Errorf("%w; the message is given up%s", err, o.retrier.revivalAdvice(o.letter))
 }
 
 // concludeRepeat is conclude for a failed repeat of a waiting letter. The repeat's options replace the saved ones only if
@@ -424,10 +455,7 @@ func (o *outgoing) confirm() error {
 	if _, err := fmt.Println("sent to", cmp.Or(o.to.Name, string(o.to.DID))); err != nil {
 		return err
 	}
-	switch {
-	case o.earlier.State == outbox.Sent:
-		o.Warnings.Warn("this message has gone from the outbox already, on %s, and the recipient sees it once: %s", dateOf(o.earlier.Since), sendAsNew)
-	case o.earlier.State != "":
+	if o.earlier.State != "" {
 		o.Warnings.Warn("this was a retry of an earlier message, which the recipient sees only once: %s", sendAsNew)
 	}
 	if o.forget() {
@@ -460,21 +488,4 @@ func whenAgain(err error) string {
 		return "once there is a node"
 	}
 	return "later"
-}
-
-// awaitSlot locks the slot of a letter, and waits while another command has it.
-func awaitSlot(ctx context.Context, box outbox.Outbox, id string) (*outbox.Slot, error) {
-	const pause, patience = 50 * time.Millisecond, 2 * time.Second
-	for waited := time.Duration(0); ; waited += pause {
-		slot, err := box.Lock(id)
-		if !errors.Is(err, outbox.ErrBusy) {
-			return slot, err
-		}
-		if waited == patience {
-			cli.Tell("%v; waiting for it", err)
-		}
-		if err := transport.Sleep(ctx, pause); err != nil {
-			return nil, err
-		}
-	}
 }

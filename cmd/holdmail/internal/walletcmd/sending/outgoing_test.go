@@ -91,13 +91,13 @@ func TestACopyKeepsItsStateAfterTheOutboxHasForgotten(t *testing.T) {
 	}
 }
 
-func TestARepeatOfWhatTheOutboxHasSentAddsNoCopy(t *testing.T) {
+func TestATextThatTheOutboxHasSentGetsAnotherCopy(t *testing.T) {
 	p := newPenPals(t, relayOff)
 	p.sendLater(t, 1)
 	p.theirs.answer.Store(stored)
 	p.read(t)
 	p.try(t, stored)
-	p.wantCopies(t, sent.Sent)
+	p.wantCopies(t, sent.Sent, sent.Sent)
 	// The name of a pending copy has a hash of its text.
 	if left, err := os.ReadDir(filepath.Join(string(sent.In(p.Mail)), "pending")); len(left) > 0 || err != nil {
 		t.Errorf("the pending copies are %v, %v; want none", left, err)

@@ -30,56 +30,67 @@ type parcel struct {
 	envelope []byte
 
 	draft    Draft
-	isPacked bool // the envelope is from draft, and no earlier command has posted it
-	isBlind  bool // see choice
+	isPacked bool // this command has made the envelope from draft
 	// keep saves the letter and its envelope.
 	keep func() error
 
-	mayWaitSealed bool          // a later try can choose the shape
-	leavesUpload  bool          // a Retrier uploads any parts
-	isPatient     bool          // parts wait for the rate limit
-	retry         time.Duration // how long each envelope of an upload is retried
-	relays        map[string]*relay
+	leavesUpload bool          // a Retrier uploads any parts
+	isPatient    bool          // parts wait for the rate limit
+	retry        time.Duration // how long each envelope of an upload is retried
+	relays       map[string]*relay
 }
 
 // size returns the size of the envelope and of any parts, in bytes.
 func (p *parcel) size() int64 { return int64(len(p.envelope)) + p.letter.Upload.Size() }
 
+// isLastTry reports whether the letter has waited for seven days. A new draft has no letter yet.
+func (p *parcel) isLastTry() bool { return p.letter.IsOpen() && p.letter.IsExpired() }
+
+// messageBytes returns the size of the text and the files. It is 0 for a saved envelope that cannot be opened again.
+func (p *parcel) messageBytes() int64 {
+	switch {
+	case p.letter.Upload != nil:
+		return p.letter.Upload.Bytes
+	case p.letter.Whole != nil:
+		return p.letter.Whole.Bytes
+	}
+	return p.draft.Bytes()
+}
+
 // pack makes the envelope of the draft, and saves any parts. After an error the letter and its envelope are as before.
-func (p *parcel) pack(ctx context.Context, c choice) (err error) {
+func (p *parcel) pack(ctx context.Context, s shape) (err error) {
 	var envelope []byte
+	var key didcrypt.ContentKey
 	var upload *outbox.Upload
-	switch c.shape {
+	switch s {
 	case sealed:
 		envelope, err = p.seal(p.draft)
 	case inParts:
 		upload = &outbox.Upload{Bytes: p.draft.Bytes()}
 		if upload.Parts, err = p.cut(ctx); err == nil {
-			envelope, err = p.encrypt(p.draft, p.party, upload.Parts)
+			envelope, _, err = p.encrypt(p.draft, p.party, upload.Parts)
 		}
 	default:
-		envelope, err = p.encrypt(p.draft, p.party, nil)
+		envelope, key, err = p.encrypt(p.draft, p.party, nil)
 	}
 	if err != nil {
 		return err
 	}
-	if upload != nil && p.letter.IsExpired() { // a sealed draft keeps its last try
-		p.letter.Since = time.Now()
-	}
-	p.envelope, p.isPacked, p.isBlind = envelope, true, c.isBlind
-	p.letter.Draft, p.letter.Upload, p.letter.Keys = c.shape == sealed, upload, keysOf(p.party)
-	p.letter.Size, p.letter.TooLarge = p.size(), c.shape == sealed && c.wasRefused
+	p.envelope, p.isPacked = envelope, true
+	l := &p.letter
+	l.Draft, l.Upload, l.Whole, l.Keys = s == sealed, upload, p.wholeWith(key), keysOf(p.party)
+	l.Size, l.TooLarge, l.Unconfirmed = p.size(), false, nil
 	return nil
 }
 
 // repack packs the draft, and saves it in place of what the slot has. A whole envelope can go without being saved. After
 // an error the slot and p are as before.
-func (p *parcel) repack(ctx context.Context, c choice) error {
+func (p *parcel) repack(ctx context.Context, s shape) error {
 	before := *p
-	if err := p.pack(ctx, c); err != nil {
+	if err := p.pack(ctx, s); err != nil {
 		return err
 	}
-	if err := p.keep(); err != nil && c.shape != whole {
+	if err := p.keep(); err != nil && s != whole {
 		*p = before
 		return err
 	}
@@ -138,71 +149,28 @@ func (p *parcel) checkLetter() error {
 	return err
 }
 
-// post makes one try. After a refusal of its whole envelope, the draft may get another shape.
+// post makes one try. A whole envelope that its relay does not take goes in parts instead.
 func (p *parcel) post(ctx context.Context) try {
 	if p.letter.Upload != nil {
 		return p.upload(ctx)
 	}
-	t := p.deliver(ctx, p.party, p.envelope, p.retrier.Silences)
-	switch {
-	case !p.mayRepack(t):
-	case t.tooLarge:
-		return p.postAfterRefusal(ctx, t)
-	case t.doubtful && p.isBlind && p.mayWaitSealed && !p.letter.Resealed:
-		// A proxy may have stood in for a relay that is off, and that would later refuse the whole envelope for good.
-		p.letter.Resealed = true
-		p.repack(ctx, choice{shape: sealed}) // after a failure the letter waits whole
+	t, next := p.postWhole(ctx)
+	if next != inParts {
+		return t
 	}
-	return t
-}
-
-// mayRepack reports whether the envelope is known to have arrived nowhere, so that other bytes cannot show the message twice.
-func (p *parcel) mayRepack(t try) bool { return p.isPacked && !t.mayHaveArrived }
-
-// postAfterRefusal sends the draft in parts if a relay has room for them, and otherwise returns the refusal.
-func (p *parcel) postAfterRefusal(ctx context.Context, refused try) try {
-	c := p.keepAsking(ctx, p.choose(ctx, true))
-	var err error
-	if c.shape == sealed || c.shape == inParts {
-		if err = p.repack(ctx, c); err == nil {
-			return p.postUnlessHeld(ctx, c)
-		}
+	if err := p.split(ctx); err != nil {
+		return try{err: fmt.Errorf("the message is too large for one envelope at its relay; %w", err), tooLarge: true}
 	}
-	for _, remedy := range []error{errLongText, errVia, errFallback} { // the refusal itself names any other limit
-		if errors.Is(c.held.err, remedy) {
-			err = remedy
-		}
-	}
-	if err != nil {
-		refused.err = fmt.Errorf("%w; %v", refused.err, err)
-	}
-	return refused
-}
-
-func (p *parcel) postUnlessHeld(ctx context.Context, c choice) try {
-	if c.held.err != nil {
-		return c.held
-	}
-	return p.post(ctx)
+	return p.upload(ctx)
 }
 
 // finishDraft is post for a letter that has waited as a sealed draft.
 func (p *parcel) finishDraft(ctx context.Context) try {
-	wasRefused := p.letter.TooLarge && p.mayWaitSealed
-	// While the relays are down, the size of the envelope tells enough, and opening it would take much memory.
-	p.draft = Draft{files: []file{{size: min(int64(len(p.envelope))*9/16, MaxWholeBytes)}}}
-	if c := p.choose(ctx, wasRefused); c.shape == sealed {
-		return c.held
-	}
 	var err error
 	if p.draft, err = p.unseal(p.envelope); err != nil {
 		return try{err: err}
 	}
-	c := p.keepAsking(ctx, p.choose(ctx, wasRefused))
-	if c.held.err != nil {
-		return c.held
-	}
-	if err := p.repack(ctx, c); err != nil {
+	if err := p.repack(ctx, whole); err != nil {
 		return try{err: err}
 	}
 	return p.post(ctx)

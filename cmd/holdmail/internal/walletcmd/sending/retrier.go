@@ -24,7 +24,7 @@ type Retrier struct {
 	// Silences has the relays that have timed out in this command, or in this round of Follow.
 	Silences *transport.Silences
 	// Attended means that a person sees the warnings. They then include the letters that were given up earlier, because
-	// the first warning may have gone to cron.
+	// the first warning may have gone to cron. SendWaiting then observes no backoff.
 	Attended bool
 	// Backlogs, unless it is nil, gets the cause of each attempt that fails in Follow.
 	Backlogs *Backlogs
@@ -39,7 +39,7 @@ type Retrier struct {
 	until time.Time
 	// follows means that attempts run in the background of read --follow, and block no command.
 	follows bool
-	// onlySends is set by outbox --send. A slow attempt delays no other work there, so only large letters keep their backoff.
+	// onlySends is set by outbox --send. A slow attempt delays no other work there, so only large whole envelopes keep their backoff.
 	onlySends bool
 	// besideFollow means that the same command runs Follow, which uploads large letters.
 	besideFollow bool
@@ -233,7 +233,7 @@ func (p Retrier) pruneAndQueue(chosen func(outbox.Letter) bool) (queues []queue,
 func (p Retrier) pruneAndQueueEntries(entries []entry) (queues []queue, warnings []string) {
 	places := map[string]int{}
 	for i, e := range entries {
-		if e.State == outbox.Started && e.Again && isInterrupted(e) {
+		if e.OutlivesSend() && isInterrupted(e) {
 			e.Letter = e.Unattended()
 		}
 		switch {
@@ -248,11 +248,11 @@ func (p Retrier) pruneAndQueueEntries(entries []entry) (queues []queue, warnings
 				e.warning = fmt.Sprintf("%s has expired, and cannot be removed from the outbox: %v", e, err)
 			}
 		case e.IsTooLate():
-			withSlot(e, func(slot *outbox.Slot, l outbox.Letter, _ []byte) error { // the next command tries again
-				giveUp(slot, e, ended(l, outbox.GivenUp, errTooLate.Error(), time.Now()))
+			withSlot(e, func(slot *outbox.Slot, l outbox.Letter, envelope []byte) error { // the next command tries again
+				p.giveUp(slot, e, givenUp(l, errTooLate.Error(), time.Now()), envelope)
 				return nil
 			})
-		case e.State == outbox.Started && !e.Again && isInterrupted(e):
+		case e.State == outbox.Started && !e.OutlivesSend() && isInterrupted(e):
 			e.warning = p.interruptionText(e)
 		case e.State == outbox.Waiting:
 			if _, ok := places[e.queueName()]; !ok {
@@ -332,15 +332,16 @@ func (p Retrier) isLate() bool { return !p.until.IsZero() && time.Now().After(p.
 
 // takeTurn attempts to send a letter if it is due. If the letter must keep waiting, the returned entry's cause says why.
 func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
-	if p.onlySends && e.Size < largeLetterBytes {
+	// An upload goes on where it has stopped, but a try of a whole envelope that is refused again costs all its bytes.
+	isCheap := e.Upload != nil || e.Size < largeLetterBytes
+	if p.onlySends && (isCheap || p.Attended) {
 		e.NextTry = time.Time{}
 	}
 	if e.cause = cmp.Or(ctx.Err(), p.heldBack(e.Letter), heldByTorsocks(e.Letter), p.leftToOthers(e), checkPause(e.Letter, time.Now())); e.cause != nil {
 		return e
 	}
 	e.cause = withSlot(e, func(slot *outbox.Slot, saved outbox.Letter, envelope []byte) error {
-		e.Upload = saved.Upload // another command may have gone on with it
-		l, envelope, t := p.tryLetter(ctx, slot, e.Letter, envelope)
+		l, envelope, t := p.tryLetter(ctx, slot, saved, envelope) // another command may have gone on with it
 		if errors.Is(t.err, outbox.ErrCancelled) {
 			cli.Tell("the upload of %s has been cancelled", e)
 			return nil
@@ -353,14 +354,15 @@ func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
 		switch l.State {
 		case outbox.Sent:
 			cli.Tell("%s has been sent from the outbox", e)
-			finish(slot, e, l)
+			finish(slot, e, l, nil)
 			return nil
 		case outbox.GivenUp:
-			giveUp(slot, e, l)
+			p.giveUp(slot, e, l, envelope)
 			return nil
 		}
 		isNewlyTooLarge := l.TooLarge && !saved.TooLarge
-		if !l.NextTry.Equal(saved.NextTry) || isNewlyTooLarge || l.Reason != saved.Reason {
+		isNewlyUnconfirmed := l.Whole != nil && !slices.Equal(l.Unconfirmed, saved.Unconfirmed)
+		if !l.NextTry.Equal(saved.NextTry) || isNewlyTooLarge || isNewlyUnconfirmed || l.Reason != saved.Reason {
 			slot.Save(l, envelope) // a failure only costs another upload
 		}
 		e.TooLarge, e.doubtful = l.TooLarge, t.doubtful
@@ -407,7 +409,7 @@ func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, l outbox.Lett
 	c := &parcel{letterSender: newLetterSender(ctx, l.Options, p.sender(l.Identity), p.warnings), retrier: p, slot: slot, letter: l, envelope: envelope}
 	defer c.hangUp()
 	c.keep = func() error { return slot.Save(c.letter, c.envelope) }
-	c.mayWaitSealed, c.isPatient = !l.IsExpired(), p.uploadsAll()
+	c.isPatient = p.uploadsAll()
 	if c.Identity == nil && l.Identity != "" {
 		return l, envelope, try{err: errNoSender}
 	}
@@ -430,19 +432,28 @@ func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, l outbox.Lett
 		t = c.post(ctx)
 	}
 	t.delay += lookupTime
-	c.letter.Since = l.Since // the last try of a draft stays its last
 	return c.letter, c.envelope, t
 }
 
-// giveUp warns the user, and only then drops the envelope. A failure in between can repeat the warning, but cannot lose it.
-func giveUp(slot *outbox.Slot, e entry, givenUp outbox.Letter) {
-	if e.warnings.WarnEach([]string{fmt.Sprintf("%s is given up, and may not have arrived: %s", e, givenUp.Reason)}) == nil {
-		finish(slot, e, givenUp)
+// giveUp warns the user, and only then saves the state. A failure in between can repeat the warning, but cannot lose it.
+func (p Retrier) giveUp(slot *outbox.Slot, e entry, end outbox.Letter, envelope []byte) {
+	warning := fmt.Sprintf("%s is given up, and may not have arrived: %s%s", e, end.Reason, p.revivalAdvice(end))
+	if e.warnings.WarnEach([]string{warning}) == nil {
+		finish(slot, e, end, envelope)
 	}
 }
 
-// finish saves the final state of a letter, and drops its envelope.
-func finish(slot *outbox.Slot, e entry, end outbox.Letter) {
+// finish saves the final state of a letter. It drops the envelope unless the letter is revivable.
+func finish(slot *outbox.Slot, e entry, end outbox.Letter, envelope []byte) {
+	if end.IsRevivable() {
+		if err := slot.Save(end, envelope); err != nil {
+			e.warnings.Warn("%s stays in the outbox as it was: %v", e, err)
+			return
+		}
+		e.warnOfState(e.copy().End(sent.GivenUp))
+		return
+	}
+	e.box.UnmarkFollowed(e.ID)
 	e.warnOfState(e.copy().End(sent.StateOf(end)))
 	err := slot.Save(end, nil)
 	if err != nil && end.State == outbox.GivenUp { // the user has been warned, and removing works on a full disk
@@ -450,24 +461,5 @@ func finish(slot *outbox.Slot, e entry, end outbox.Letter) {
 	}
 	if err != nil {
 		e.warnings.Warn("%s stays in the outbox; another try cannot show it twice: %v", e, err)
-	}
-}
-
-// supersede marks the chosen letters in state Sent as superseded, so that sending the same text again makes a new message.
-func (p Retrier) supersede(chosen func(outbox.Letter) bool) {
-	for _, e := range p.entries() {
-		if e.State != outbox.Sent || !e.IsRepeatable() || !chosen(e.Letter) {
-			continue
-		}
-		err := withSlot(e, func(slot *outbox.Slot, l outbox.Letter, _ []byte) error {
-			l.Superseded = true
-			if slot.Save(l, nil) == nil {
-				return nil
-			}
-			return removeLetter(slot, e, sent.Sent) // removing works on a full disk
-		})
-		if err != nil && !errors.Is(err, outbox.ErrBusy) {
-			p.warnings.Warn("the text of %s still counts as a repeat, unless you add --again: %v", e, err)
-		}
 	}
 }

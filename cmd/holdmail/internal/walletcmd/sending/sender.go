@@ -105,19 +105,19 @@ func (c letterSender) from() did.ID {
 }
 
 // encrypt packs a draft as authcrypt, or as anoncrypt for an anonymous letter. parts is nil if the files go inline.
-func (c letterSender) encrypt(d Draft, to did.Party, parts []outbox.Part) ([]byte, error) {
+func (c letterSender) encrypt(d Draft, to did.Party, parts []outbox.Part) ([]byte, didcrypt.ContentKey, error) {
 	m := d.message(c.from(), to.ID, parts)
 	if c.options.Anonymous {
-		return didcrypt.Anoncrypt(m, to)
+		return didcrypt.Encrypt(m, nil, to)
 	}
 	secret, err := wallet.PublishedSecret(c.Identity, c.lookup, c.Warnings)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return didcrypt.Authcrypt(m, secret, to)
+	return didcrypt.Encrypt(m, &secret, to)
 }
 
-// seal encrypts a draft for its own sender, so that it can wait on the disk until the recipient's keys and limits are known.
+// seal encrypts a draft for its own sender, so that it can wait on the disk until the recipient's keys are known.
 func (c letterSender) seal(d Draft) ([]byte, error) {
 	return sent.Seal(d.message("", "", nil), c.Identity)
 }
@@ -149,13 +149,6 @@ func hasKeys(to did.Party, keys [][]byte) bool {
 	return true
 }
 
-// deliver posts a whole envelope to the recipient's routes until one accepts it.
-func (c letterSender) deliver(ctx context.Context, to did.Party, envelope []byte, silences *transport.Silences) try {
-	c.Unwrapped = len(envelope)
-	sendOn := c.routeSender(to.ID, envelope)
-	return c.overRoutes(ctx, to.Routes, silences, func(route did.Route) try { return timed(func() error { return sendOn(ctx, route) }) })
-}
-
 // retryAfter is Retry for a function that has been called once, and has returned first.
 func (c letterSender) retryAfter(ctx context.Context, first error, call func() error) error {
 	isFirst := true
@@ -185,7 +178,6 @@ func (c letterSender) overRoutes(ctx context.Context, routes []did.Route, silenc
 		tries = append(tries, func() error {
 			last[i] = call(route)
 			silences.Note(route.URI, last[i].err, last[i].delay)
-			t.mayHaveArrived = t.mayHaveArrived || transport.FailureIn(last[i].err).MayHaveArrived
 			return last[i].err
 		})
 	}

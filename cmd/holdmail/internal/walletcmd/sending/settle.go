@@ -32,9 +32,7 @@ type try struct {
 	err      error // nil if the letter has arrived
 	tooLarge bool  // a route has refused its size
 	doubtful bool  // a route's refusal may not have come from a relay
-	// mayHaveArrived means that a post has stayed unconfirmed.
-	mayHaveArrived bool
-	hasMoved       bool // a relay has confirmed a part
+	hasMoved bool  // a relay has confirmed a part
 	// delay is how long the attempt blocked the command, excluding the backoffs and earlier rounds of --retry.
 	delay time.Duration
 
@@ -52,16 +50,18 @@ func settle(l outbox.Letter, t try, now time.Time) outbox.Letter {
 		return ended(l, outbox.Sent, "", now)
 	case t.interrupted, errors.Is(t.err, outbox.ErrCancelled):
 		return l
+	case isUseless(t.err):
+		return ended(l, outbox.GivenUp, t.err.Error(), now)
 	case l.State == outbox.Started && !cli.IsTemporary(t.err),
 		failure.Verdict == client.RefusedForGood && !t.otherOptions,
-		errors.Is(t.err, errNewKeys), isLost(t.err):
-		return ended(l, outbox.GivenUp, t.err.Error(), now)
+		errors.Is(t.err, errTooLate):
+		return givenUp(l, t.err.Error(), now)
 	case now.After(l.Until()) && !t.bySend && mayBeLast(t.err):
-		return ended(l, outbox.GivenUp, fmt.Sprintf("it has waited for seven days, and its last try has failed: %v", t.err), now)
+		return givenUp(l, fmt.Sprintf("it has waited for seven days, and its last try has failed: %v", t.err), now)
 	}
 	// Another reason needs a write to the disk, so a try that has only failed as before keeps the first one.
 	isNewlyTooLarge := t.tooLarge && !l.TooLarge
-	if t.bySend || isUntried(l) || isNewlyTooLarge || t.hasMoved || isUnfit(t.err) {
+	if t.bySend || isUntried(l) || isNewlyTooLarge || t.hasMoved || t.doubtful || isUnfit(t.err) {
 		l.Reason = t.err.Error()
 	}
 	l.State = outbox.Waiting
@@ -70,7 +70,7 @@ func settle(l outbox.Letter, t try, now time.Time) outbox.Letter {
 	switch {
 	case l.Upload != nil && failure.RateLimited: // the next try goes on where this one has stopped
 		return l
-	case errors.Is(t.err, errTooSlow): // each try costs as much as a refused upload
+	case errors.Is(t.err, errTooSlow), errors.Is(t.err, transport.ErrPartsLost): // each try costs as much as a refused upload
 		failure.Verdict = client.RefusedForNow
 	}
 	if pause := pauseAfter(failure, l.Size, t.delay, now.Sub(l.Since)); pause > 0 {
@@ -82,9 +82,18 @@ func settle(l outbox.Letter, t try, now time.Time) outbox.Letter {
 // isUntried reports whether a letter has been left to the Retrier, and has had no attempt yet.
 func isUntried(l outbox.Letter) bool { return l.Upload != nil && l.Reason == "" }
 
-// ended returns what the outbox remembers of a letter that has ended.
+// ended returns what the outbox remembers of a letter that has ended, and whose content is of no further use.
 func ended(l outbox.Letter, state outbox.State, reason string, now time.Time) outbox.Letter {
 	return outbox.Letter{ID: l.ID, State: state, Since: now, Identity: l.Identity, To: l.To, Name: l.Name, Reason: reason}
+}
+
+// givenUp returns a letter that has ended, and keeps its content, which may be the only copy of a file. A new try posts all its parts.
+func givenUp(l outbox.Letter, reason string, now time.Time) outbox.Letter {
+	l.State, l.Since, l.Reason, l.NextTry = outbox.GivenUp, now, reason, time.Time{}
+	if l.Upload != nil {
+		l.Upload = &outbox.Upload{Bytes: l.Upload.Bytes, Parts: l.Upload.Parts}
+	}
+	return l
 }
 
 // mayBeLast reports whether err may end an expired letter. A missing identity does not. Neither does an out-of-date
@@ -121,8 +130,5 @@ func checkPause(l outbox.Letter, now time.Time) error {
 	if l.Size >= largeLetterBytes {
 		why = "it is large, and its last try has failed"
 	}
-	if l.Again {
-		return fmt.Errorf("%s; the next try is after %s", why, dateOf(l.NextTry))
-	}
-	return fmt.Errorf("%s; the next try is after %s, or when you repeat its command", why, dateOf(l.NextTry))
+	return fmt.Errorf(`%s; the next try is after %s, or when you run "outbox --send" at a terminal`, why, dateOf(l.NextTry))
 }

@@ -266,7 +266,7 @@ func leave(t *testing.T, s Send) {
 	defer slot.Unlock()
 	party, err := c.partyOf(to.DID)
 	wallettest.WantError(t, err, "")
-	envelope, err := c.encrypt(Draft{Text: *s.Text}, party, nil)
+	envelope, _, err := c.encrypt(Draft{Text: *s.Text}, party, nil)
 	wallettest.WantError(t, err, "")
 	l := outbox.Letter{State: outbox.Waiting, Since: time.Now(), Identity: c.Identity.DID(), To: to.DID, Options: c.options}
 	wallettest.WantError(t, slot.Save(l, envelope), "")

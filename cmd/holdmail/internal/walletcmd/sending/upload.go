@@ -30,10 +30,13 @@ var (
 	errTooSlow = errors.New("the upload takes longer than the relay keeps its first parts")
 )
 
-// isLost reports whether an error ends a letter in parts for good.
-func isLost(err error) bool {
-	return errors.Is(err, outbox.ErrNoParts) || errors.Is(err, outbox.ErrDamagedPart) || errors.Is(err, errTooLate)
+// isUseless reports whether an error shows that no try can deliver what the outbox has of a letter.
+func isUseless(err error) bool {
+	return errors.Is(err, outbox.ErrNoParts) || errors.Is(err, outbox.ErrDamagedPart) || errors.Is(err, errNewKeys)
 }
+
+// isLost reports whether an error ends a letter although no relay has refused it.
+func isLost(err error) bool { return isUseless(err) || errors.Is(err, errTooLate) }
 
 // uploader posts the parts of a letter, and then its envelope, to the same relay.
 type uploader struct {
@@ -47,6 +50,7 @@ type uploader struct {
 	saved     time.Time // when the progress was last saved, or the upload began
 	isUnsaved bool      // the progress has changed
 	hasMoved  bool      // a relay has confirmed a part
+	isLast    bool      // the letter had expired before its upload began, and this is its last try
 }
 
 // upload makes one try for a letter in parts. It begins with the relay that has most of them.
@@ -58,7 +62,7 @@ func (p *parcel) upload(command context.Context) try {
 		p.letter.Upload.Progress = outbox.Progress{}
 	}
 	ctx, end := context.WithCancelCause(command)
-	u := uploader{parcel: p, Upload: p.letter.Upload, end: end, command: command, saved: time.Now()}
+	u := uploader{parcel: p, Upload: p.letter.Upload, end: end, command: command, saved: time.Now(), isLast: p.isLastTry() && len(p.letter.Upload.Progress) == 0}
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	defer end(nil)
@@ -88,7 +92,7 @@ func (u *uploader) check() {
 	switch err := u.slot.CheckParts(); {
 	case err != nil:
 		u.fail(err)
-	case u.letter.IsTooLate():
+	case u.letter.IsExpired() && !u.isLast:
 		u.end(errTooLate)
 	}
 }
@@ -153,37 +157,48 @@ func (u *uploader) postNext(ctx context.Context, route did.Route) (isSent bool, 
 		return false, context.Cause(ctx)
 	}
 	r, has := u.relayOf(route), u.Progress[route.URI]
-	if has.Parts > 0 && time.Since(has.Since).Abs() >= maxPartAge(*r.offer) {
-		if r.restarts++; r.restarts > 1 {
-			return false, unfit{fmt.Errorf("%w (%s)", errTooSlow, relayAt(route))}
-		}
-		has = outbox.Confirmed{}
+	switch {
+	case has.Parts > 0 && time.Since(has.Since).Abs() >= maxPartAge(*r.offer):
+		return false, u.restart(route, errTooSlow)
+	case has.Parts == len(u.Parts):
+		_, err = r.line.SendAfter(u.task.Upload(u.command, u.Bytes, u.Bytes), u.envelope, has.Receipt)
+		isSent = err == nil
+	default:
+		err = u.postPart(ctx, route, has)
 	}
-	if has.Parts == len(u.Parts) {
-		err := r.line.Send(u.task.Upload(u.command, u.Bytes, u.Bytes), u.envelope)
-		return err == nil, err
+	if errors.Is(err, transport.ErrPartsLost) {
+		return false, u.restart(route, err)
 	}
-	u.record(route, has)
+	return isSent, err
+}
+
+// postPart posts the part after those that a relay has.
+func (u *uploader) postPart(ctx context.Context, route did.Route, has outbox.Confirmed) error {
 	part, err := u.slot.Part(u.Upload, has.Parts)
 	if err != nil {
 		u.fail(err)
-		return false, context.Cause(ctx)
+		return context.Cause(ctx)
 	}
-	if err := r.line.Send(u.task.Upload(ctx, u.BytesIn(has.Parts), u.BytesIn(has.Parts+1)), part); err != nil {
-		return false, err
+	ctx = u.task.Upload(ctx, u.BytesIn(has.Parts), u.BytesIn(has.Parts+1))
+	if has.Receipt, err = u.relayOf(route).line.SendAfter(ctx, part, has.Receipt); err != nil {
+		return err
 	}
 	if has.Parts++; has.Parts == 1 {
 		has.Since = time.Now().Round(0) // wall-clock time, so that system sleep counts
 	}
-	u.hasMoved = true
-	if u.record(route, has); has.Parts%partsPerSave == 0 || time.Since(u.saved) >= saveInterval {
+	u.Progress[route.URI], u.isUnsaved, u.hasMoved = has, true, true
+	if has.Parts%partsPerSave == 0 || time.Since(u.saved) >= saveInterval {
 		u.saveProgress()
 	}
-	return false, nil
+	return nil
 }
 
-func (u *uploader) record(route did.Route, has outbox.Confirmed) {
-	if has.Parts != u.Progress[route.URI].Parts {
-		u.Progress[route.URI], u.isUnsaved = has, true
+// restart makes all parts go to a relay again. The second time in a try, it returns an error with the reason instead.
+func (u *uploader) restart(route did.Route, why error) error {
+	r := u.relayOf(route)
+	if r.restarts++; r.restarts > 1 {
+		return unfit{fmt.Errorf("%w (%s)", why, relayAt(route))}
 	}
+	u.Progress[route.URI], u.isUnsaved = outbox.Confirmed{}, true
+	return nil
 }

@@ -80,7 +80,7 @@ func TestAWaitingUploadOutlastsAMissingOffer(t *testing.T) {
 	u.leaveUpload(t, d, 1)
 	u.answerAll(errorPage)
 	wallettest.WantTemporary(t, u.sendWaiting(t), true)
-	u.wantListed(t, "waiting", "offers no form (404 Not Found)")
+	u.wantListed(t, "waiting", "(404 Not Found) may be from a proxy")
 	wallettest.WantTemporary(t, u.send(t, d), true)
 	via := u
 	via.Via = deadRelay
@@ -106,23 +106,174 @@ func TestOldPartsAreSentAgainButOnlyOnceInATry(t *testing.T) {
 	u.want(t, "gpppl", d)
 }
 
-func TestAnUploadHasNoLastTry(t *testing.T) {
+func TestAnUploadThatHasBegunHasNoLastTry(t *testing.T) {
 	for _, state := range []outbox.State{outbox.Waiting, outbox.Started} {
 		u, d := newUploading(t, 1), album("hi", 3)
 		u.leaveUpload(t, d, 1)
 		u.makeLarge(t)
 		since := time.Now().Add(-outbox.TTL + time.Hour).Truncate(time.Second)
-		u.edit(t, func(l *outbox.Letter) { l.State, l.Since = state, since })
+		u.edit(t, func(l *outbox.Letter) { l.State, l.Resumes, l.Since = state, false, since })
 		u.answerAll(relayOff)
 		wallettest.WantTemporary(t, u.send(t, d), true)
 		if l := u.retrier().entries()[0]; !l.Since.Equal(since) {
 			t.Errorf("after a repeat it waits since %v, want %v", l.Since, since)
 		}
-		u.edit(t, func(l *outbox.Letter) { l.State, l.Since = state, since.Add(-2*time.Hour) })
+		u.edit(t, func(l *outbox.Letter) { l.State, l.Resumes, l.Since = state, false, since.Add(-2*time.Hour) })
 		wallettest.WantSaid(t, u.read(t), "is given up")
 		u.want(t, "g")
-		u.wantFiles(t, "")
+		u.wantFiles(t, "", ".parts")
 	}
+}
+
+func TestAnUploadThatNeverBeganGetsItsLastTry(t *testing.T) {
+	u, d := newUploading(t, 1), album("hi", 3)
+	u.leaveUpload(t, d, 0)
+	u.expire(t)
+	u.wantListed(t, "expired", "it gets one more try")
+	wallettest.WantError(t, u.sendWaiting(t), "")
+	u.want(t, "gpppl", d)
+}
+
+func TestPartsThatTheRelayHasLostGoAgainButOnlyOnceInATry(t *testing.T) {
+	for _, posted := range []int{1, 3} {
+		u, d := newUploading(t, 1), album("hi", 3)
+		u.leaveUpload(t, d, posted)
+		u.lose()
+		u.answerWith(func(q request) answer {
+			if len(u.requests) == 5 {
+				u.lose()
+			}
+			return answer{}
+		})
+		wallettest.WantSaid(t, u.read(t), transport.ErrPartsLost.Error())
+		u.want(t, map[int]string{1: "gpppp", 3: "glppp"}[posted])
+		u.answerAll(answer{})
+		wallettest.WantError(t, u.sendWaiting(t), "")
+		u.want(t, "gp"+"pppl", d)
+	}
+}
+
+func TestAnUploadGoesOnAtARelayWithoutReceipts(t *testing.T) {
+	u, d := newUploading(t, 1), album("hi", 3)
+	u.isOld = true
+	u.leaveUpload(t, d, 2)
+	wallettest.WantError(t, u.sendWaiting(t), "")
+	u.want(t, "gpl", d)
+}
+
+func TestAMessageThatIsGivenUpCanBeTriedAgainWithoutItsFiles(t *testing.T) {
+	d := album("hi", 3)
+	for name, tt := range map[string]struct {
+		fail     func(uploading)
+		requests string
+	}{
+		"parts after a week":    {func(u uploading) { u.leaveUpload(t, d, 2); u.expire(t) }, "gpppl"},
+		"parts after a refusal": {func(u uploading) { u.leaveUpload(t, d, 2); u.answerAll(closed, 'p') }, "gpppl"},
+		"a whole envelope":      {func(u uploading) { u.answerAll(relayOff); u.send(t, d); u.answerAll(closed) }, "w"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			u := newUploading(t, 1)
+			tt.fail(u)
+			id := u.retrier().entries()[0].ID[:shortIDLength]
+			wallettest.WantSaid(t, u.read(t), "run: holdmail outbox --send "+id+" --mail")
+			u.answerAll(answer{})
+			wallettest.WantError(t, u.sendWaiting(t), "")
+			u.wantListed(t, "given up", "outbox --send "+id)
+			u.take()
+			u.lose()
+
+			wallettest.WantError(t, u.retrier().Revive([]string{id, "01234567"}), "no message has the id")
+			wallettest.WantError(t, u.retrier().Revive([]string{id}), "")
+			wallettest.WantError(t, u.sendWaiting(t), "")
+			u.want(t, tt.requests, d)
+			if copies, _ := sent.In(u.Mail).List(u.self(t), u.owner.DID()); len(copies) != 1 || copies[0].State != sent.Sent {
+				t.Errorf("the copies are %+v, want one that is sent", copies)
+			}
+			wallettest.WantError(t, u.retrier().Revive([]string{id}), `is listed as "sent"`)
+		})
+	}
+}
+
+func TestThePartsOfAMessageThatIsGivenUpGoWithItsEntry(t *testing.T) {
+	for _, end := range []func(uploading, entry){
+		func(u uploading, _ entry) {
+			command(t, func(ctx context.Context) error { return u.retrier().Cancel(ctx, []string{allGivenUp}) })
+		},
+		func(u uploading, e entry) {
+			os.Chtimes(e.box.File(e.ID), time.Time{}, time.Now().Add(-outbox.TTL-time.Minute))
+			u.read(t)
+		},
+	} {
+		u := newUploading(t, 1)
+		u.leaveUpload(t, album("hi", 3), 2)
+		u.expire(t)
+		u.read(t)
+		end(u, u.retrier().entries()[0])
+		u.wantFiles(t)
+	}
+}
+
+func TestWhichInterruptedMessagesTheOutboxFinishes(t *testing.T) {
+	for name, tt := range map[string]struct {
+		draft              Draft
+		isKilled, noOutbox bool
+		requests           string
+	}{
+		"a killed upload":           {album("hi", 3), true, false, "gpppl"},
+		"a killed photo":            {draftWith("look", snapshotBytes), true, false, "w"},
+		"a killed text":             {Draft{Text: "hi"}, true, false, ""},
+		"an upload after Ctrl-C":    {album("hi", 3), false, false, ""},
+		"a photo after Ctrl-C":      {draftWith("look", snapshotBytes), false, false, ""},
+		"a kill without the outbox": {album("hi", 3), true, true, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			u, atKill := newUploading(t, 1), t.TempDir()
+			u.NoOutbox = tt.noOutbox
+			command(t, func(ctx context.Context) error {
+				ctx, interrupt := context.WithCancel(ctx)
+				defer interrupt()
+				u.answerWith(func(q request) answer {
+					if q.kind == 'g' || q.kind == 'w' && len(tt.draft.files) > 1 {
+						return map[byte]answer{'w': proxyLimit}[q.kind]
+					}
+					copyFolder(t, u.Mail, atKill)
+					interrupt()
+					return relayOff
+				})
+				return u.sendDraft(ctx, tt.draft)
+			})
+			if tt.isKilled {
+				u.Mail = atKill
+			}
+			u.answerAll(answer{})
+			u.take()
+			wallettest.WantError(t, u.sendWaiting(t), "")
+			u.want(t, tt.requests, map[bool][]Draft{true: {tt.draft}}[tt.requests != ""]...)
+			u.wantListed(t, map[bool]string{true: "sent", false: "interrupted"}[tt.requests != ""], "")
+		})
+	}
+}
+
+func TestWhichPausesOutboxSendObserves(t *testing.T) {
+	u, d := newUploading(t, 1), album("hi", 60)
+	u.leaveUpload(t, d, 59)
+	u.answerAll(mailboxFull, 'p')
+	u.read(t)
+	u.answerAll(answer{})
+	wallettest.WantSaid(t, u.read(t), "the next try is after")
+	wallettest.WantError(t, u.sendWaiting(t), "")
+	u.want(t, "gp"+"gpl", d)
+
+	u.answerAll(mailboxFull)
+	wallettest.WantTemporary(t, u.send(t, d), true)
+	u.answerAll(answer{})
+	wallettest.WantTemporary(t, u.sendWaiting(t), true)
+	u.want(t, "w")
+	atTerminal := u.retrier()
+	atTerminal.Attended = true
+	_, err := command(t, atTerminal.SendWaiting)
+	wallettest.WantError(t, err, "")
+	u.want(t, "w", d)
 }
 
 func TestOnlyCommandsForThatUploadLargeFiles(t *testing.T) {

@@ -79,6 +79,14 @@ func (p Retrier) withCancelAdvice(err error, e entry) error {
 	return fmt.Errorf("%w; to end its tries, run: %s", err, p.cancelCommand(e))
 }
 
+// revivalAdvice returns the clause that says how to try a given-up letter again, or "" if that is not possible.
+func (p Retrier) revivalAdvice(l outbox.Letter) string {
+	if !l.IsRevivable() {
+		return ""
+	}
+	return fmt.Sprintf("; to try it again before %s, run: holdmail outbox --send %s%s", dateOf(l.Until()), l.ID[:shortIDLength], p.outboxFlag())
+}
+
 func (p Retrier) sendCommand() string { return "holdmail outbox --send" + p.outboxFlag() }
 
 func (p Retrier) cancelCommand(e entry) string { return p.CancelCommand(e.ID[:shortIDLength]) }

@@ -1,8 +1,8 @@
 // Package sending encrypts and delivers the letters of an identity, announces its new address, and tries the letters that
 // wait in the outbox again.
 //
-// A letter is a message with its delivery state. A repeat is a send of the same content and labels to the same recipient while
-// the outbox still knows the first, unless that was given up or superseded, or either send has --again. docs/dev/wallet.md
+// A letter is a message with its delivery state. A repeat is a send, without --again, of the same content and labels as
+// the newest message to that recipient while no relay has confirmed it, or as one that was interrupted. docs/dev/wallet.md
 // follows a send from its arguments to its exit code, and lists a letter's states. The package fetches no mail, and reads
 // neither arguments nor standard input.
 package sending
@@ -33,7 +33,7 @@ import (
 // LetterFlags are the flags of send and reply that choose how a letter goes.
 type LetterFlags struct {
 	Anonymous bool   `help:"Hide the sender from the recipient. This needs no identity, and removes the GPS position from photos and videos."`
-	Again     bool   `help:"Send a new message, even if the same text is in the outbox or has just left it. Do not repeat such a command after exit code 75."`
+	Again     bool   `help:"Send a new message, even if the newest message to this recipient is the same, and still waits. Do not repeat such a command after exit code 75."`
 	NoOutbox  bool   `env:"HOLDMAIL_SEND_NO_OUTBOX" help:"If the message cannot be delivered now, do not keep it in the outbox. This is for scripts that retry by themselves."`
 	Tag       string `placeholder:"TAG" help:"A label, such as Legal, that the recipient's delivery policy can act on. It is not encrypted, and relays other than holdmail may ignore it."`
 	Persona   string `kong:"-"` // from RecipientWithPersona

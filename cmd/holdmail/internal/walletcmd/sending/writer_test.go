@@ -247,7 +247,7 @@ func TestTheSameTextInAnotherThreadIsNoRepeat(t *testing.T) {
 	u.receive(t, ben, "1", "", true)
 	u.receive(t, ben, "2", "", true)
 	ben.answer.Store(relayOff)
-	for _, number := range []int{1, 2, 1} {
+	for _, number := range []int{1, 2, 2} {
 		wallettest.WantTemporary(t, u.reply(t, number), true)
 	}
 	ben.answer.Store(stored)
@@ -274,7 +274,7 @@ func TestASealedDraftKeepsItsHeaders(t *testing.T) {
 	wallettest.WantError(t, err, "")
 	d, err := c.unseal(sealed)
 	wallettest.WantError(t, err, "")
-	envelope, err := c.encrypt(d, to, nil)
+	envelope, _, err := c.encrypt(d, to, nil)
 	wallettest.WantError(t, err, "")
 	opened, err := didcrypt.Open(envelope, wallet.SecretsOf(ben.Identity), did.ID.Party)
 	if m := opened.Message; err != nil || m.ID != "1" || m.Thread != "2" || m.FromPrior != "a.b.c" || opened.Proof != didcrypt.Proved {

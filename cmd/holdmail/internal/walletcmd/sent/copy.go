@@ -238,6 +238,17 @@ func (s Slot) Remove() error {
 // End records how a letter has ended, while a repeat of its command may still follow.
 func (s Slot) End(state State) error { return s.record(state, s.letter) }
 
+// Reopen undoes End for a letter that waits again.
+func (s Slot) Reopen() error {
+	n, ok := s.find()
+	if !ok {
+		return nil
+	}
+	next := n
+	next.state = Unknown
+	return s.folder.rename(n, next)
+}
+
 // Close records how a letter has ended that the outbox no longer has. The same text then gets another copy.
 func (s Slot) Close(state State) error { return s.record(state, "") }
 

@@ -79,7 +79,7 @@ type Entry struct {
 	State   State
 	Reason  string // for the state, as long as the outbox has it; it may quote a relay
 	Letter  string // the id in the outbox, or ""
-	// Upload is nil unless the outbox has the letter in parts.
+	// Upload is nil unless the letter is open, and in parts.
 	Upload *outbox.Upload
 
 	sealed []byte // the content of a pending copy, which another command may rename at any time
@@ -127,7 +127,10 @@ func (f Folder) listPending(recipients map[string]did.ID) (found []Entry, err er
 			e := n.entry(f.pending(), id)
 			var l outbox.Letter
 			e.State, l = n.stateIn(f.outbox())
-			e.Reason, e.Upload = l.Reason, l.Upload
+			e.Reason = l.Reason
+			if l.IsOpen() {
+				e.Upload = l.Upload
+			}
 			// Open reports any other error.
 			if e.sealed, err = readFile(e.Path); errors.Is(err, fs.ErrNotExist) {
 				isComplete = false

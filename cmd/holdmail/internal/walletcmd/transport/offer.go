@@ -29,7 +29,7 @@ const (
 )
 
 var (
-	// ErrNoOffer means that an endpoint has answered with something other than a form.
+	// ErrNoOffer means that an endpoint has shown that it has no form. An error page that may be a proxy's does not.
 	ErrNoOffer = errors.New("it offers no form")
 	// ErrSilent means that an endpoint has taken the request for its form, and has not answered. It may still take posts.
 	ErrSilent = errors.New("it does not answer")
@@ -47,14 +47,14 @@ type Offer struct {
 	Lifetime    float64  `json:"lifetime"`    // of mail, in seconds
 }
 
-// Offer asks for the form of a recipient. The error wraps ErrNoOffer, or is like that of Send for a relay that is down.
+// Offer asks for the form of a recipient. The error wraps ErrNoOffer, or is like that of Send.
 func (l *Line) Offer(ctx context.Context, to did.ID) (offer Offer, err error) {
 	c := l.sender.newCall(l.endpoint, nil)
 	var page []byte
 	page, c.err = l.getForm(ctx, to)
 	answer, hasAnswered := errors.AsType[*client.Error](c.err)
 	switch {
-	case hasAnswered && !meansDown(answer.Status):
+	case hasAnswered && deniesForm(answer):
 		return offer, fmt.Errorf("%w (%s)", ErrNoOffer, quote(answer))
 	case errors.Is(c.err, errRedirected):
 		return offer, ErrNoOffer
@@ -72,18 +72,34 @@ func (l *Line) Offer(ctx context.Context, to did.ID) (offer Offer, err error) {
 	return offer, nil
 }
 
-func meansDown(status int) bool {
-	return status == http.StatusTooManyRequests || status >= http.StatusBadGateway
+// deniesForm reports whether an answer comes from the endpoint itself, and holds for later queries too.
+func deniesForm(answer *client.Error) bool {
+	takesOnlyPosts := answer.Status == http.StatusMethodNotAllowed || answer.Status == http.StatusNotImplemented
+	return takesOnlyPosts || answer.Status < http.StatusBadRequest
 }
 
-// Probe posts an empty body, which cannot become a message. It returns nil if something that takes posts has answered, and
-// otherwise the error of Send. A 404 is taken for the page of a proxy.
-func (l *Line) Probe(ctx context.Context) error {
+// Presence is what an empty post shows of an endpoint.
+type Presence int
+
+const (
+	// Absent means no answer, or one that a proxy gives while its relay is off.
+	Absent Presence = iota
+	// Failing means an error that an agent may give only to an empty post, and a proxy to every request.
+	Failing
+	// Present means that the endpoint has judged the post.
+	Present
+)
+
+// Probe posts an empty body, which cannot become a message.
+func (l *Line) Probe(ctx context.Context) Presence {
 	err := l.Send(ctx, nil)
-	if status := FailureIn(err).status; status == 0 || status == http.StatusNotFound || meansDown(status) {
-		return err
+	switch status := FailureIn(err).status; {
+	case err == nil, status == http.StatusBadRequest:
+		return Present
+	case status == 0, status == http.StatusNotFound, status == http.StatusTooManyRequests, status >= http.StatusBadGateway:
+		return Absent
 	}
-	return nil
+	return Failing
 }
 
 // getForm returns the page at the recipient's invitation link. Any status but 200 is a *client.Error.

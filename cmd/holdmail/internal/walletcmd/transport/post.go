@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -47,19 +48,31 @@ func (l *Line) HasConnected() bool { return l.hasConnected.Load() }
 
 // Send is like Sender.Send.
 func (l *Line) Send(ctx context.Context, envelope []byte) error {
-	c := l.sender.newCall(l.endpoint, envelope)
-	return l.sender.conclude(ctx, l.post(ctx, c, envelope), envelope)
+	_, err := l.SendAfter(ctx, envelope, "")
+	return err
+}
+
+// ErrPartsLost means that a relay has stored nothing, because it may have lost a part for which it has given a receipt.
+var ErrPartsLost = errors.New("the relay has lost parts that it had confirmed")
+
+// SendAfter is Send for an envelope that needs the parts up to a receipt, which may be "". It returns the receipt for the
+// next envelope. The error may be ErrPartsLost.
+func (l *Line) SendAfter(ctx context.Context, envelope []byte, receipt string) (next string, err error) {
+	headers := headerTransport{receipt: receipt}
+	c := l.post(ctx, l.sender.newCall(l.endpoint, envelope), envelope, &headers)
+	if answer, ok := errors.AsType[*client.Error](c.err); ok && answer.Status == http.StatusPreconditionFailed && receipt != "" {
+		return "", ErrPartsLost
+	}
+	return cmp.Or(headers.given, receipt), l.sender.conclude(ctx, c, envelope)
 }
 
 // post makes the call c, and returns it with its outcome.
-func (l *Line) post(ctx context.Context, c call, envelope []byte) call {
+func (l *Line) post(ctx context.Context, c call, envelope []byte, headers *headerTransport) call {
 	l.hasConnected.Store(false)
 	if c.err = l.open(ctx); c.err == nil {
 		relay := *l.relay
-		relay.HTTP = &http.Client{Transport: relay.HTTP.Transport, CheckRedirect: followWithinOrigin}
-		if l.sender.Tag != "" {
-			relay.HTTP.Transport = tagTransport{relay.HTTP.Transport, l.sender.Tag}
-		}
+		headers.next, headers.tag = relay.HTTP.Transport, l.sender.Tag
+		relay.HTTP = &http.Client{Transport: headers, CheckRedirect: followWithinOrigin}
 		trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { l.hasConnected.Store(true) }}
 		c.err = relay.PostTo(httptrace.WithClientTrace(ctx, trace), l.url, envelope)
 	}
@@ -112,17 +125,32 @@ func (l *Line) open(ctx context.Context) error {
 	return nil
 }
 
-// tagTransport adds a tag to each request.
-type tagTransport struct {
-	next http.RoundTripper
-	tag  string
+const receiptHeader = "Holdmail-Receipt"
+
+// validReceipt matches a receipt. It comes from a stranger, and is saved in the outbox.
+var validReceipt = lazy.Regexp(`^[\w.-]{1,200}$`)
+
+// headerTransport adds any tag and receipt to the requests of one call, and notes the receipt in its response.
+type headerTransport struct {
+	next         http.RoundTripper
+	tag, receipt string
+	given        string
 }
 
 // RoundTrip implements http.RoundTripper.
-func (t tagTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+func (t *headerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
-	r.Header.Set("Holdmail-Tag", url.PathEscape(t.tag))
-	return t.next.RoundTrip(r)
+	if t.tag != "" {
+		r.Header.Set("Holdmail-Tag", url.PathEscape(t.tag))
+	}
+	if t.receipt != "" {
+		r.Header.Set(receiptHeader, t.receipt)
+	}
+	res, err := t.next.RoundTrip(r)
+	if err == nil {
+		t.given = validReceipt().FindString(res.Header.Get(receiptHeader))
+	}
+	return res, err
 }
 
 // parseURI returns the endpoint of a URI, and the URL to post to. The URL keeps trailing slashes and the query, which an

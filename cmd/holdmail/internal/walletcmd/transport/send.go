@@ -124,7 +124,7 @@ func (s Sender) try(ctx context.Context, endpoint string, envelope []byte) call 
 	}
 	line := s.LineTo(endpoint)
 	defer line.Close()
-	c = line.post(ctx, c, envelope)
+	c = line.post(ctx, c, envelope, new(headerTransport))
 	if errors.Is(c.err, cli.ErrNoTor) && s.Fallback != "" {
 		c.unsent = false
 		return s.fallBack(ctx, c, envelope)

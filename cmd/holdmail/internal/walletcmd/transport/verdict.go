@@ -25,7 +25,9 @@ type Failure struct {
 	MayHaveArrived bool
 	// RateLimited means that the relay's rate limit has refused the envelope, so that a pause helps.
 	RateLimited bool
-	status      int // the HTTP status; 0 if there was no response
+	// NamesLimit means that the answer has the size limit, as only that of holdmail does.
+	NamesLimit bool
+	status     int // the HTTP status; 0 if there was no response
 }
 
 // Unwrap returns the underlying error.
@@ -37,6 +39,15 @@ func FailureIn(err error) Failure {
 		return f
 	}
 	return Failure{error: err}
+}
+
+// AsTooLarge returns the temporary error for a post that has been cut off with err, while smaller ones have passed.
+func AsTooLarge(err error) error {
+	f := FailureIn(err)
+	f.error = fmt.Errorf("%w, but it answers small requests, so the message may be too large for a proxy in front of it; "+
+		"its operator can raise the proxy's limit, such as max_size of Caddy", f.error)
+	f.TooLarge = true
+	return cli.Temporary(f)
 }
 
 // call is a finished call to a relay.
@@ -65,7 +76,7 @@ func (c call) result() error {
 	}
 	f := Failure{TooLarge: isTooLarge(c.err), MayHaveArrived: !c.unsent}
 	if answer, ok := errors.AsType[*client.Error](c.err); ok {
-		f.Verdict, f.status = answer.Verdict(), answer.Status
+		f.Verdict, f.status, f.NamesLimit = answer.Verdict(), answer.Status, answer.LimitBytes > 0
 		f.Doubtful = f.Verdict == client.NoWord && (&client.Error{Status: answer.Status, ByRelay: true}).Verdict().Ends()
 		isRefusal := f.Verdict != client.NoWord || f.Doubtful
 		f.MayHaveArrived = !isRefusal || answer.Status >= http.StatusInternalServerError
