@@ -84,11 +84,10 @@ func TestReleasedWaitingLettersAreSentUnchanged(t *testing.T) {
 	})
 }
 
-func TestReleasedLettersAreNotDoubledByARepeat(t *testing.T) {
+func TestReleasedInterruptedLetterIsNotDoubledByARepeat(t *testing.T) {
 	forReleasesWith(t, "wallet.tar.gz", func(t *testing.T, h releasedHome) {
 		send, posted := h.openWallet(t, "wallet.tar.gz", "")
 		want := slices.Concat(h.envelopes(t, "wallet.tar.gz", "waiting"), h.envelopes(t, "wallet.tar.gz", "started"))
-		send("May", "Sent later")
 		send("Joe", "Interrupted")
 		slices.Sort(want)
 		if got := posted(); !slices.Equal(got, want) {

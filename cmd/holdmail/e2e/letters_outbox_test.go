@@ -85,18 +85,16 @@ func TestLettersForAFriendWhoIsOffArriveLaterInTheirOrder(t *testing.T) {
 	f.wantQuiet(t)
 }
 
-func TestARepeatCountsForADayAfterTheOutboxHasDelivered(t *testing.T) {
+func TestEachAlarmArrivesAndARetryOnlyOnce(t *testing.T) {
 	t.Parallel()
 	f := newFriends(t)
-	f.leave(t, "soon", "late")
-	f.ann.must(t, "send", string(f.ann.DID), "to somebody else")
-	f.ann.age(t, 23*time.Hour)
-	f.ann.says(t, 0, toBob("soon"), "gone from the outbox already")
-	f.bob.reads(t, "soon,late")
-	f.ann.age(t, 2*time.Hour)
-	f.ann.must(t, toBob("late")...)
-	f.ann.must(t, toBob("soon")...)
-	f.bob.reads(t, "late,soon")
+	f.leave(t, "alarm", "all clear", "alarm", "alarm")
+	f.ann.must(t, "outbox", "--send")
+	f.bob.reads(t, "alarm,all clear,alarm")
+	f.ann.must(t, toBob("alarm")...)
+	f.bob.reads(t, "alarm")
+	f.ann.age(t, 25*time.Hour)
+	f.wantQuiet(t)
 	if left := f.ann.letters(t); len(left) != 0 {
 		t.Errorf("the outbox still has %q", left)
 	}
@@ -158,9 +156,13 @@ func TestALetterIsGivenUpAfterSevenDaysOrARefusal(t *testing.T) {
 	f.door.set(doorOpen)
 	f.wantQuiet(t)
 	f.bob.reads(t, "")
-	if list := f.ann.must(t, "outbox"); strings.Count(list, "given up") != 2 {
+	list := f.ann.must(t, "outbox")
+	if strings.Count(list, "given up") != 2 {
 		t.Errorf("outbox prints %q, want both letters", list)
 	}
+	_, advice, _ := strings.Cut(strings.Split(list, "\n")[1], "run: holdmail ")
+	f.ann.must(t, strings.Fields(advice)...)
+	f.bob.reads(t, "old")
 	f.ann.age(t, 8*24*time.Hour)
 	f.wantQuiet(t)
 	if left := f.ann.letters(t); len(left) != 0 {
@@ -330,14 +332,6 @@ func TestTheLettersOfAReplacedIdentityStillGo(t *testing.T) {
 	}
 }
 
-func TestARepeatKeepsItsPlaceBeforeNewerLetters(t *testing.T) {
-	t.Parallel()
-	f := newFriends(t)
-	f.leave(t, "1", "2", "3")
-	f.ann.must(t, toBob("2")...)
-	f.bob.reads(t, "1,2,3")
-}
-
 func TestMyRelayStandsInForTorOnlyIfItDidAtFirst(t *testing.T) {
 	t.Parallel()
 	f := newFriends(t)
@@ -378,9 +372,12 @@ func TestTheOutboxOnAFullDisk(t *testing.T) {
 		t.Errorf("a repeat says %q, want that the message still waits", said)
 	}
 	f.ann.age(t, 8*24*time.Hour)
-	if said := withoutRoom("read") + withoutRoom("read"); strings.Count(said, "is given up") != 1 || len(f.ann.letters(t)) != 0 {
-		t.Errorf("two reads say %q and leave %q, want the letter given up once, and removed", said, f.ann.letters(t))
+	if said := withoutRoom("read"); !strings.Contains(said, "stays in the outbox as it was") {
+		t.Errorf("read says %q, want that the letter stays", said)
 	}
+	f.door.set(doorOpen)
+	f.ann.must(t, "outbox", "--send")
+	f.bob.reads(t, "x")
 }
 
 func TestSendWorksWithoutAnOutboxAndSaysWhenItNeedsOne(t *testing.T) {

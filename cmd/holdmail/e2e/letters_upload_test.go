@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/proxytest"
@@ -52,8 +53,8 @@ func TestAnUploadOutlastsAKillOfEitherSide(t *testing.T) {
 			}
 			close(started)
 			send.Wait()
-			if listed := ben.must(t, "outbox"); !strings.Contains(listed, "interrupted") || !strings.Contains(listed, " MB of ") {
-				t.Errorf("after a kill the outbox lists %q, want an interrupted upload of some parts", listed)
+			if listed := ben.must(t, "outbox"); !strings.Contains(listed, "waiting") || !strings.Contains(listed, " MB of ") {
+				t.Errorf("after a kill the outbox lists %q, want a waiting upload of some parts", listed)
 			}
 
 			s.after(12, func(w http.ResponseWriter, r *http.Request) {
@@ -70,6 +71,79 @@ func TestAnUploadOutlastsAKillOfEitherSide(t *testing.T) {
 			wantOutbox(t, ben.path("identity.mail"), 1)
 		})
 	}
+}
+
+func TestOnlyCtrlCKeepsTheOutboxFromFinishingAnUpload(t *testing.T) {
+	t.Parallel()
+	s, video := newFormSite(t, roomOfTheGuide()...), noiseOf(4_000_000)
+	for signal, isFinished := range map[syscall.Signal]bool{syscall.SIGKILL: true, syscall.SIGTERM: true, syscall.SIGINT: false} {
+		ben := newPenPal(t).at(t, s.url)
+		args := []string{"send", string(s.ann.DID), "the video", "--attach", savedAs(t, "video.mp4", video)}
+		send, started, ended := ben.command(args...), make(chan struct{}), make(chan struct{})
+		s.after(3, func(http.ResponseWriter, *http.Request) {
+			<-started
+			send.Process.Signal(signal)
+			<-ended
+		})
+		if err := send.Start(); err != nil {
+			t.Fatal(err)
+		}
+		close(started)
+		send.Wait()
+		close(ended)
+		ben.must(t, "outbox", "--send")
+		if !isFinished {
+			s.ann.reads(t, "")
+			ben.must(t, args...)
+		}
+		s.ann.readsFiles(t, "the video", video)
+	}
+}
+
+func TestAPhotoThatWasWrittenOfflinePassesAProxysSizeLimit(t *testing.T) {
+	t.Parallel()
+	for name, proxy := range map[string]func(port, dir, relay string) (*exec.Cmd, string){
+		"nginx": func(port, dir, relay string) (*exec.Cmd, string) {
+			return nginx(t, port, dir, "", "location / { proxy_pass "+relay+"; }")
+		},
+		"Caddy": func(port, dir, relay string) (*exec.Cmd, string) {
+			return caddy(t, port, dir, "mail.example.org {\n\trequest_body {\n\t\tmax_size 1MB\n\t}\n\treverse_proxy "+relay+"\n}\n")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, port, dir, photo := startRelay(t, roomOfTheGuide()...), freePort(t), t.TempDir(), noiseOf(2_000_000)
+			ann, ben := newPenPal(t), newPenPal(t).at(t, r.URL)
+			ann.at(t, "http://127.0.0.1:"+port)
+			file := savedAs(t, "photo.jpg", photo)
+			ben.fails(t, 75, "waits in the outbox", "send", string(ann.DID), "offline", "--attach", file, "--retry", "0")
+			os.Remove(file)
+			command, configuration := proxy(port, dir, r.URL)
+			if err := os.WriteFile(filepath.Join(dir, "proxy.conf"), []byte(configuration), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			frontOf(t, command, port)
+			ben.must(t, "outbox", "--send")
+			ann.readsFiles(t, "offline", photo)
+			ben.must(t, "send", string(ann.DID), "online", "--attach", savedAs(t, "photo.jpg", photo))
+			ann.readsFiles(t, "online", photo)
+		})
+	}
+}
+
+func TestAPhotoWhoseConfirmationsAreLostIsShownOnce(t *testing.T) {
+	t.Parallel()
+	s, photo := newFormSite(t, roomOfTheGuide()...), noiseOf(2_000_000)
+	s.always.Store(new(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.ContentLength < 1<<20 {
+			s.passOn(w, r)
+			return
+		}
+		s.passOn(httptest.NewRecorder(), r)
+		w.WriteHeader(http.StatusBadGateway)
+	})))
+	newPenPal(t).at(t, s.url).must(t, "send", string(s.ann.DID), "the photo", "--attach", savedAs(t, "photo.jpg", photo))
+	s.ann.readsFiles(t, "the photo", photo)
+	s.ann.reads(t, "")
 }
 
 func TestAnUploadThatTheDiskCannotHoldSendsAndLeavesNothing(t *testing.T) {

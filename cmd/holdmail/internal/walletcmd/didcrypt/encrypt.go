@@ -3,6 +3,7 @@ package didcrypt
 import (
 	"crypto/ecdh"
 	"crypto/rand"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 
@@ -12,7 +13,7 @@ import (
 // Anoncrypt returns an envelope that proves no sender. It is encrypted for the first usable key of the
 // recipient, and for its other keys on the same curve. It returns ErrNoKey if no key is usable.
 func Anoncrypt(m Message, to did.Party) ([]byte, error) {
-	envelope, _, err := Encrypt(m, nil, to)
+	envelope, _, err := Encrypt(m, nil, to, nil)
 	return envelope, err
 }
 
@@ -35,14 +36,20 @@ func anoncryptFor(m Message, h header, keys []did.AgreementKey) ([]byte, Content
 // of the recipient on the curve of the sender's key, and returns ErrNoKey if that leaves none. m.From must
 // be the DID of the sender's key.
 func Authcrypt(m Message, from Secret, to did.Party) ([]byte, error) {
-	envelope, _, err := Encrypt(m, &from, to)
+	envelope, _, err := Encrypt(m, &from, to, nil)
 	return envelope, err
 }
 
-// Encrypt is Authcrypt, or Anoncrypt if from is nil. It also returns the key for Reopen.
-func Encrypt(m Message, from *Secret, to did.Party) ([]byte, ContentKey, error) {
+// Encrypt is Authcrypt, or Anoncrypt if from is nil. It also returns the key for Reopen. earlier is nil, or an envelope
+// with the same message that the recipient may have: see Repeats.
+func Encrypt(m Message, from *Secret, to did.Party, earlier []byte) ([]byte, ContentKey, error) {
+	var h header
+	if earlier != nil {
+		digest := sha256.Sum256(earlier)
+		h.Repeats = []byte(`"` + toBase64(digest[:]) + `"`)
+	}
 	if from == nil {
-		return anoncryptFor(m, header{}, to.Agreement)
+		return anoncryptFor(m, h, to.Agreement)
 	}
 	if !owns(did.ID(m.From), from.KeyID) {
 		return nil, nil, because(ErrFalseSender, "from is not the DID of the key")
@@ -55,7 +62,8 @@ func Encrypt(m Message, from *Secret, to did.Party) ([]byte, ContentKey, error) 
 	if err != nil {
 		return nil, nil, err
 	}
-	return encrypt(content, header{Algorithm: authcrypt, Cipher: cbcHMAC, SenderKeyID: from.KeyID, PartyU: octets(from.KeyID)}, from.Key, keys)
+	h.Algorithm, h.Cipher, h.SenderKeyID, h.PartyU = authcrypt, cbcHMAC, from.KeyID, octets(from.KeyID)
+	return encrypt(content, h, from.Key, keys)
 }
 
 // usable returns the keys on a curve. A nil curve means the curve of the first supported key.

@@ -56,7 +56,8 @@ type header struct {
 	Ephemeral   jwk            `json:"epk"`
 	Compression string         `json:"zip,omitzero"`
 	Critical    list[string]   `json:"crit,omitzero"`
-	Part        jsontext.Value `json:"holdmail_part,omitzero"` // only IsPart reads it
+	Part        jsontext.Value `json:"holdmail_part,omitzero"`    // only IsPart reads it
+	Repeats     jsontext.Value `json:"holdmail_repeats,omitzero"` // only the function Repeats reads it
 }
 
 // forRecipient returns h, completed with the header of one recipient.

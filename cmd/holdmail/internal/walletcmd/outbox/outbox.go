@@ -88,8 +88,6 @@ type Letter struct {
 	NextTry time.Time `json:"nextTry,omitzero"`
 	// TooLarge means that a try was refused for the size of the letter, so that it holds up no smaller one.
 	TooLarge bool `json:"tooLarge,omitzero"`
-	// Unconfirmed has the endpoints that may have stored the whole envelope.
-	Unconfirmed []string `json:"unconfirmed,omitzero"`
 	// Again means that no command can repeat the letter, because it has an id of its own.
 	Again bool `json:"again,omitzero"`
 	// Resumes means that a letter that is Started waits if its send dies.

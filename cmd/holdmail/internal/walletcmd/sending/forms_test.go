@@ -36,8 +36,9 @@ var (
 // request is what a formRelay is asked: 'g' for the form, 'p' to store a part, 'l' a letter with links, 'w' a message with
 // its files inside, 't' a text, and 'e' an empty body.
 type request struct {
-	kind   byte
-	digest [sha256.Size]byte
+	kind    byte
+	digest  [sha256.Size]byte
+	repeats [sha256.Size]byte // the digest of an earlier envelope that it names
 	*http.Request
 }
 
@@ -79,7 +80,8 @@ func (f *formRelay) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	opened, _ := didcrypt.Open(envelope, wallet.SecretsOf(f.owner), did.ID.Party)
-	q, files := request{'w', sha256.Sum256(envelope), r}, opened.Message.Attachments
+	q, files := request{kind: 'w', digest: sha256.Sum256(envelope), Request: r}, opened.Message.Attachments
+	q.repeats, _ = didcrypt.Repeats(bytes.NewReader(envelope))
 	switch {
 	case r.Method == http.MethodGet:
 		q.kind = 'g'

@@ -47,7 +47,7 @@ func isUnfit(err error) bool {
 // a whole envelope: whole, unless the offer or a refusal rules that out, and otherwise in parts.
 func (p *parcel) shapeAt(ctx context.Context, route did.Route) (shape, error) {
 	r := p.relayOf(route)
-	if r.takesWhole || !p.needsOffer() {
+	if r.takesWhole || !p.canSplit() || p.messageBytes() <= usualWholeBytes {
 		return whole, nil
 	}
 	offer, err := p.offerOf(ctx, route)
@@ -70,16 +70,6 @@ func (p *parcel) shapeAt(ctx context.Context, route did.Route) (shape, error) {
 		return unfitting, err
 	}
 	return inParts, nil
-}
-
-// needsOffer reports whether a relay is asked before it gets a post. A post to a relay that is off can stay unconfirmed,
-// which would keep the parts from a second relay, so with several relays a smaller message asks too.
-func (p *parcel) needsOffer() bool {
-	limit := int64(usualWholeBytes)
-	if len(p.party.Routes) > 1 {
-		limit = partBytes
-	}
-	return p.canSplit() && p.messageBytes() > limit
 }
 
 // choose asks the relays in order, once each, until one takes a new draft.

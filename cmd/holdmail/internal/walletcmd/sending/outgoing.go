@@ -153,10 +153,7 @@ func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 func (o *outgoing) reuse(envelope []byte) {
 	l, earlier := &o.letter, o.earlier
 	o.envelope = envelope
-	l.Keys, l.Whole, l.Upload, l.Unconfirmed = earlier.Keys, earlier.Whole, earlier.Upload, earlier.Unconfirmed
-	if l.Whole == nil && l.Upload == nil {
-		l.Unconfirmed = o.endpoints() // its tries have kept no record
-	}
+	l.Keys, l.Whole, l.Upload = earlier.Keys, earlier.Whole, earlier.Upload
 	switch {
 	case l.Upload == nil:
 	case earlier.IsExpired(): // it never began
@@ -167,13 +164,6 @@ func (o *outgoing) reuse(envelope []byte) {
 	if earlier.State == outbox.Started && o.outlivesDeath() {
 		o.save()
 	}
-}
-
-func (o *outgoing) endpoints() (uris []string) {
-	for _, route := range o.party.Routes {
-		uris = append(uris, route.URI)
-	}
-	return uris
 }
 
 // outlivesDeath reports whether the letter is an upload that the outbox finishes if this process dies. A script can repeat
@@ -191,7 +181,7 @@ func (o *outgoing) packAnew(ctx context.Context) error {
 		o.envelope = o.loadUnsent()
 	}
 	if o.envelope != nil {
-		o.earlier.State, o.letter.Unconfirmed = outbox.Started, o.endpoints()
+		o.earlier.State = outbox.Started
 		o.startCopy()
 		o.save()
 		return nil
@@ -380,9 +370,6 @@ func (o *outgoing) conclude(ctx context.Context, t try) error {
 	case o.noOutbox && isInParts && !o.isForgetful():
 		return fmt.Errorf("%w; the upload goes on only if you repeat the command %s", t.err, whenAgain(t.err))
 	case o.noOutbox:
-		if o.canSplit() && len(o.letter.Unconfirmed) == 0 { // so that a repeat may choose another shape at any relay
-			o.unsent().Forget()
-		}
 		o.endFirstTry(sent.NotSent)
 		return fmt.Errorf("%w; the message is not put into the outbox, so send it again %s", t.err, whenAgain(t.err))
 	}
@@ -411,7 +398,7 @@ func (o *outgoing) holdBack() error {
 	if !o.letter.Resumes || o.slot == nil {
 		return nil
 	}
-	return o.slot.Change(func(l *outbox.Letter) { l.Resumes, l.Unconfirmed = false, o.letter.Unconfirmed })
+	return o.slot.Change(func(l *outbox.Letter) { l.Resumes = false })
 }
 
 // waiting adds to an error that the letter waits, and what sends it.

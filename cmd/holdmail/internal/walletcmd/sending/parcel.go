@@ -79,7 +79,7 @@ func (p *parcel) pack(ctx context.Context, s shape) (err error) {
 	p.envelope, p.isPacked = envelope, true
 	l := &p.letter
 	l.Draft, l.Upload, l.Whole, l.Keys = s == sealed, upload, p.wholeWith(key), keysOf(p.party)
-	l.Size, l.TooLarge, l.Unconfirmed = p.size(), false, nil
+	l.Size, l.TooLarge = p.size(), false
 	return nil
 }
 

@@ -361,8 +361,7 @@ func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
 			return nil
 		}
 		isNewlyTooLarge := l.TooLarge && !saved.TooLarge
-		isNewlyUnconfirmed := l.Whole != nil && !slices.Equal(l.Unconfirmed, saved.Unconfirmed)
-		if !l.NextTry.Equal(saved.NextTry) || isNewlyTooLarge || isNewlyUnconfirmed || l.Reason != saved.Reason {
+		if !l.NextTry.Equal(saved.NextTry) || isNewlyTooLarge || l.Reason != saved.Reason {
 			slot.Save(l, envelope) // a failure only costs another upload
 		}
 		e.TooLarge, e.doubtful = l.TooLarge, t.doubtful

@@ -108,13 +108,13 @@ func (c letterSender) from() did.ID {
 func (c letterSender) encrypt(d Draft, to did.Party, parts []outbox.Part) ([]byte, didcrypt.ContentKey, error) {
 	m := d.message(c.from(), to.ID, parts)
 	if c.options.Anonymous {
-		return didcrypt.Encrypt(m, nil, to)
+		return didcrypt.Encrypt(m, nil, to, d.earlier)
 	}
 	secret, err := wallet.PublishedSecret(c.Identity, c.lookup, c.Warnings)
 	if err != nil {
 		return nil, nil, err
 	}
-	return didcrypt.Encrypt(m, &secret, to)
+	return didcrypt.Encrypt(m, &secret, to, d.earlier)
 }
 
 // seal encrypts a draft for its own sender, so that it can wait on the disk until the recipient's keys are known.

@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/did"
@@ -14,8 +13,6 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
-
-var errMayHaveArrived = errors.New("its envelope may have arrived at another relay, so only a new message, with --again, can go in parts")
 
 // postWhole posts the whole envelope to the recipient's routes until one accepts it, or has room for it in parts. In that
 // case next is inParts.
@@ -34,24 +31,15 @@ func (p *parcel) postWhole(ctx context.Context) (t try, next shape) {
 
 // tryRoute returns whole if the route has stored the envelope, and inParts if the message is to go there in parts.
 func (p *parcel) tryRoute(ctx context.Context, route did.Route, send func() error) (shape, error) {
-	s, err := p.shapeAt(ctx, route)
-	if err != nil {
+	if s, err := p.shapeAt(ctx, route); s != whole {
+		return s, err
+	}
+	refusal := p.sendOrProbe(ctx, route, send)
+	if !transport.FailureIn(refusal).TooLarge || !p.canSplit() {
+		return whole, refusal
+	}
+	if err := p.checkPartsAfter(ctx, route, refusal); err != nil {
 		return unfitting, err
-	}
-	if s == whole {
-		refusal := p.sendOrProbe(ctx, route, send)
-		if !transport.FailureIn(refusal).TooLarge || !p.canSplit() {
-			return whole, refusal
-		}
-		if err := p.checkPartsAfter(ctx, route, refusal); err != nil {
-			return unfitting, err
-		}
-	}
-	// This route takes no envelope of that size, so only another one can have stored it. At the last try, a message that
-	// is shown twice does less harm than one that is given up.
-	p.letter.Unconfirmed = slices.DeleteFunc(slices.Clone(p.letter.Unconfirmed), func(uri string) bool { return uri == route.URI })
-	if len(p.letter.Unconfirmed) > 0 && !p.isLastTry() {
-		return unfitting, unfit{fmt.Errorf("%s takes the message only in parts; %w", relayAt(route), errMayHaveArrived)}
 	}
 	return inParts, nil
 }
@@ -63,9 +51,6 @@ func (p *parcel) sendOrProbe(ctx context.Context, route did.Route, send func() e
 	for range 2 {
 		err = send()
 		failure := transport.FailureIn(err)
-		if failure.MayHaveArrived && !slices.Contains(p.letter.Unconfirmed, route.URI) {
-			p.letter.Unconfirmed = append(p.letter.Unconfirmed, route.URI)
-		}
 		isCut := failure.MayHaveArrived && failure.Verdict == client.NoWord && len(p.envelope) > maxLetterBytes
 		if !isCut || !isDirect || p.relayOf(route).line.Probe(ctx) != transport.Present {
 			return err
@@ -97,7 +82,8 @@ func (p *parcel) checkPartsAfter(ctx context.Context, route did.Route, refusal e
 // canSplit reports whether the message has files that this command can move into parts.
 func (p *parcel) canSplit() bool { return p.letter.Whole != nil || p.draft.fileBytes() > 0 }
 
-// split replaces the whole envelope with a letter in parts.
+// split replaces the whole envelope with a letter in parts. That names the envelope, which may have arrived unconfirmed,
+// so that a reader with both shows the message once.
 func (p *parcel) split(ctx context.Context) error {
 	if !p.isPacked && p.letter.Whole != nil {
 		m, err := p.reopen()
@@ -106,6 +92,7 @@ func (p *parcel) split(ctx context.Context) error {
 		}
 		p.draft = draftOf(m)
 	}
+	p.draft.earlier = p.envelope
 	if err := p.checkLetter(); err != nil {
 		return err
 	}

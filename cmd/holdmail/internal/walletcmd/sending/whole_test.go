@@ -61,6 +61,9 @@ func TestAWaitingEnvelopeGoesInPartsWithoutItsFiles(t *testing.T) {
 			if got, want := u.arrivals[0], first[0].Message; got.Proof != tt.proof || got.Message.ID != want.ID || got.Message.Thread != "thread" || !got.Message.Created.Equal(want.Created) {
 				t.Errorf("the message in parts is %+v, want the proof %d and the headers of %+v", got.Opened, tt.proof, want)
 			}
+			if u.requests[len(u.requests)-1].repeats != first[0].digest {
+				t.Error("the message in parts does not name the envelope that may have arrived")
+			}
 			u.want(t, "wgppl", d)
 			u.wantFiles(t, "")
 		})
@@ -114,16 +117,11 @@ func TestAnOutageOrOneLostAnswerSplitsNoEnvelope(t *testing.T) {
 	}
 }
 
-func TestAnEnvelopeThatMayBeAtAnotherRelayIsCutOnlyAtItsLastTry(t *testing.T) {
+func TestAFallbackThatTakesOnlyPartsGetsThem(t *testing.T) {
 	u, d := newUploading(t, 2), draftWith("hi", 10, 20)
 	u.answerAll(relayOff)
 	u.relays[1].answerAll(proxyLimit, 'w')
-	wallettest.WantError(t, u.send(t, d), errMayHaveArrived.Error())
-	u.answerAll(errorPage)
-	wallettest.WantTemporary(t, u.sendWaiting(t), true)
-	u.relays[1].want(t, "wg"+"wg")
-	u.expire(t)
-	wallettest.WantError(t, u.sendWaiting(t), "")
+	wallettest.WantError(t, u.send(t, d), "")
 	u.relays[1].want(t, "wgppl", d)
 }
 
