@@ -88,7 +88,10 @@ func TestLettersForAFriendWhoIsOffArriveLaterInTheirOrder(t *testing.T) {
 func TestEachAlarmArrivesAndARetryOnlyOnce(t *testing.T) {
 	t.Parallel()
 	f := newFriends(t)
-	f.leave(t, "alarm", "all clear", "alarm", "alarm")
+	f.leave(t, "alarm", "all clear", "alarm")
+	f.door.set(doorOff)
+	f.ann.says(t, 75, toBob("alarm"), "still waits")
+	f.door.set(doorOpen)
 	f.ann.must(t, "outbox", "--send")
 	f.bob.reads(t, "alarm,all clear,alarm")
 	f.ann.must(t, toBob("alarm")...)

@@ -430,6 +430,9 @@ func (o *outgoing) concludeRepeat(t try) error {
 	if !t.interrupted && !keepsOptions && o.envelope != nil {
 		o.save() // if saving fails, the previously saved letter still waits
 	}
+	if isLarge(o.letter) {
+		return fmt.Errorf("%w; %s; to go on with the upload, run: %s", t.err, stillWaits, o.retrier.sendCommand())
+	}
 	return fmt.Errorf("%w; %s", t.err, stillWaits)
 }
 
