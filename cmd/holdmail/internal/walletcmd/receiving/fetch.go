@@ -202,7 +202,7 @@ func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox
 // fetchAnswers calls the relay until an answer is complete.
 func (c collector) fetchAnswers(ctx context.Context, relay client.Client, s *sorter, wait time.Duration) error {
 	relay.Archive = c.flags.Archive
-	// The owner is warned if a wallet does not fetch its mail. To mark a part as read, the relay would send it again.
+	// The owner is warned if a wallet does not fetch its mail. The visit marks parts as read, without a second download.
 	relay.Peek = isOfWallet(c.owner) || !s.keepAll
 	for room := int64(maxAnswers * usualAnswerBytes); ; wait = 0 {
 		relay.After = s.after

@@ -25,12 +25,13 @@ type flakyRelay struct {
 }
 
 type relayState struct {
-	isOld   bool // it ignores the member "saved", and names its room only in the form
-	room    int  // bytes; 0 means no form
-	refused time.Time
-	mail    []client.Message
-	lastID  int
-	fault   fault
+	isOld    bool // it ignores the member "saved", and names its room only in the form
+	room     int  // bytes; 0 means no form
+	refused  time.Time
+	mail     []client.Message
+	lastID   int
+	readUpTo string // the id of the last saved message that counts as read
+	fault    fault
 
 	// These say what has happened since a test has cleared them.
 	served, removed []client.Message
@@ -109,6 +110,9 @@ func (r *flakyRelay) fetch(w http.ResponseWriter, request *http.Request) {
 	for _, m := range r.mail {
 		switch {
 		case !asked.Peek: // this call only marks mail as read
+			if m.ID > asked.After && r.readUpTo <= asked.After && slices.Contains(asked.Saved, m.ID) {
+				r.readUpTo = m.ID
+			}
 			continue
 		case m.ID <= asked.After, r.fault.Cuts && len(mail) == r.fault.CutAfter:
 			continue

@@ -46,10 +46,32 @@ func (v *visit) run(ctx context.Context, mailbox, after string, wait time.Durati
 	if err == nil && len(v.left.Parts) > 0 {
 		err = v.settle(ctx)
 	}
+	if err == nil && wait == 0 && !reflect.DeepEqual(before.Parts, v.left.Parts) { // --follow takes the parts before they expire
+		v.markRead(ctx)
+	}
 	if len(before.Parts)+len(v.left.Parts) > 0 && !reflect.DeepEqual(before, v.left) {
 		v.withInboxFolder(func() error { return v.inbox.KeepLeft(mailbox, v.left) }) // a failure only repeats downloads
 	}
 	return err
+}
+
+// markRead tells a relay that can skip that the parts are saved, so that their expiry is no loss.
+func (v *visit) markRead(ctx context.Context) {
+	var saved []string
+	for _, p := range v.left.Parts {
+		if !v.isLoose(p) {
+			return
+		}
+		saved = append(saved, p.RelayID)
+	}
+	if len(saved) == 0 || !v.left.CanSkip || v.keepsAll() || isOfWallet(v.owner) {
+		return
+	}
+	after := ""
+	if len(saved) > 1 {
+		after = saved[len(saved)-2]
+	}
+	v.relay.WithSaved(saved, func(int64) {}).MarkRead(ctx, v.owner, after) // after a failure, the owner may be warned without need
 }
 
 // fetchMail makes a pass, and lets the letters claim. It repeats a pass that has failed because of parts.

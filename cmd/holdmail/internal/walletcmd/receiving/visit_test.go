@@ -112,6 +112,17 @@ func TestPartsLeaveTheRelayIfTheyAreInTheWayOrADayOld(t *testing.T) {
 	}
 }
 
+func TestLeftPartsCountAsRead(t *testing.T) {
+	r, relay := newReader(t), newFlakyRelay(t)
+	relay.change(func() { relay.room = 1 << 20 })
+	parts, _ := r.upload()
+	relay.deposit(parts...)
+	r.wantFetched(t, "--relay "+relay.url, "")
+	if got := relay.state(); got.readUpTo != got.mail[2].ID {
+		t.Errorf("the mail is read up to %q, want %q", got.readUpTo, got.mail[2].ID)
+	}
+}
+
 func TestAnOlderRelayWithoutAFormKeepsNoPart(t *testing.T) {
 	r, relay := newReader(t), newFlakyRelay(t)
 	relay.change(func() { relay.isOld = true })
