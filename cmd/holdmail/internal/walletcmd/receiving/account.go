@@ -69,6 +69,11 @@ func (a account) addresses() ([]string, error) {
 	return a.relays, wallet.CheckRelays(a.relays)
 }
 
+// mailboxAt returns a name for the owner's mailbox at a relay.
+func (a account) mailboxAt(relay *client.Client) string {
+	return string(a.owner.DID()) + " " + relay.URL()
+}
+
 func relayName(address string) string { return cmp.Or(address, "the relay of this machine") }
 
 func (a account) connect(ctx context.Context, address string) (relay *client.Client, err error) {

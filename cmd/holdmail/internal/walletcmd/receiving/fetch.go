@@ -149,12 +149,12 @@ func (c collector) fetchLeftParts(ctx context.Context, relays []*client.Client, 
 
 func (c collector) keepsAll() bool { return c.flags.Keep || c.flags.Archive }
 
-// mailboxAt returns a name for the mailbox from which c fetches at a relay.
-func (c collector) mailboxAt(relay *client.Client) string {
+// sourceAt returns a name for the mailbox or the archive from which c fetches at a relay.
+func (c collector) sourceAt(relay *client.Client) string {
 	if c.flags.Archive {
-		return string(c.owner.DID()) + " " + relay.URL() + " archive"
+		return c.mailboxAt(relay) + " archive"
 	}
-	return string(c.owner.DID()) + " " + relay.URL()
+	return c.mailboxAt(relay)
 }
 
 // collectOffline is the part of collect that needs no relay. The command fetch may have saved parts.
@@ -177,7 +177,7 @@ const (
 // fetch saves the mail at one relay, and acknowledges what may be removed. A fetch that waits begins after the messages
 // that the last one has left there.
 func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox.Store, wait time.Duration) error {
-	mailbox := c.mailboxAt(relay)
+	mailbox := c.sourceAt(relay)
 	from := c.cursors.take(mailbox, wait > 0, time.Now())
 	s := c.newSorter(c.guarded(store), relay)
 	err := s.visit.run(ctx, mailbox, from.after, wait)

@@ -14,7 +14,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdmail/holdmail/appliance/client"
-	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
@@ -248,7 +247,7 @@ func (a adviser) leftHere(ctx context.Context, address string) []string {
 	if err != nil {
 		return nil
 	}
-	if found, _ := peek(ctx, local, a.owner); !found || !a.LeadsElsewhere(ctx, address) {
+	if found, _ := a.peek(ctx, local); !found || !a.LeadsElsewhere(ctx, address) {
 		return nil
 	}
 	command := wallet.OldIdentity{Identity: a.owner, File: a.file}.Command(main, a.flags.Socks)
@@ -319,15 +318,29 @@ func (a adviser) hasMail(ctx context.Context, address string, old wallet.OldIden
 	if a.known != nil {
 		ofOld.known = &knownFiles{losses: a.known.losses}
 	}
-	return peek(ctx, ofOld.withLosses(relay, address), old.Identity)
+	return ofOld.peek(ctx, ofOld.withLosses(relay, address))
 }
 
-// peek reports whether a relay has mail for an owner, and leaves it there as unread. It is the last use of the client.
-func peek(ctx context.Context, relay *client.Client, owner *identity.Identity) (bool, error) {
+// peek reports whether a relay has mail for the owner, other than the parts that a read has left there. The mail stays
+// unread. It is the last use of the client.
+func (a adviser) peek(ctx context.Context, relay *client.Client) (bool, error) {
 	defer relay.HTTP.CloseIdleConnections()
 	relay.Peek = true
 	relay.MaxEnvelope = 1 << 10 // the beginning of an envelope is enough
-	err := relay.FetchEach(ctx, owner, 0, func(client.Message) error { return errFound })
+	left := a.inbox.LeftIn(a.mailboxAt(relay))
+	var saved []string
+	for _, p := range left.Parts {
+		saved = append(saved, p.RelayID)
+	}
+	if !slices.ContainsFunc(left.Parts, isOverdue) { // the relay may have a new store by now
+		relay.After = left.After
+	}
+	err := relay.WithSaved(saved, func(int64) {}).FetchEach(ctx, a.owner, 0, func(m client.Message) error {
+		if m.Envelope == "" && slices.Contains(saved, m.ID) {
+			return nil
+		}
+		return errFound
+	})
 	if errors.Is(err, errFound) || errors.Is(err, client.ErrTooLong) {
 		return true, nil
 	}

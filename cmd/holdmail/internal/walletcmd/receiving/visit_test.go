@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
@@ -121,6 +122,21 @@ func TestLeftPartsCountAsRead(t *testing.T) {
 	if got := relay.state(); got.readUpTo != got.mail[2].ID {
 		t.Errorf("the mail is read up to %q, want %q", got.readUpTo, got.mail[2].ID)
 	}
+}
+
+func TestLeftPartsAreNoMailThatWaitsForAnOldAddress(t *testing.T) {
+	atEachRelay(t, 100, func(t *testing.T, r *reader, relay *flakyRelay) {
+		parts, _ := r.upload()
+		relay.deposit(parts...)
+		r.wantFetched(t, "", "")
+		for _, want := range []bool{false, true} {
+			found, err := adviser{account: accountOf(t)}.hasMail(t.Context(), relay.url, wallet.OldIdentity{Identity: r.Identity, File: r.file})
+			if found != want || err != nil {
+				t.Errorf("mail waits: %t, %v; want %t", found, err, want)
+			}
+			relay.deposit(r.text("hello"))
+		}
+	})
 }
 
 func TestAnOlderRelayWithoutAFormKeepsNoPart(t *testing.T) {
