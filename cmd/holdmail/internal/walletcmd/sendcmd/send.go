@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"runtime/debug"
 	"strings"
@@ -53,7 +54,9 @@ func (s Send) Run(ctx context.Context) error {
 		return err
 	}
 	s.Persona = persona
-	s.warnOfText(to)
+	if err := s.checkText(to); err != nil {
+		return err
+	}
 	return s.write(ctx, to, "")
 }
 
@@ -118,26 +121,28 @@ func (s Send) argumentAdvice() string {
 	return ""
 }
 
-// warnOfText warns if the argument that is the text looks as if it was meant as something else.
-func (s Send) warnOfText(to contacts.Contact) {
+// checkText warns if the argument that is the text looks as if it was meant as something else. It returns an error if the
+// message may be meant for another recipient.
+func (s Send) checkText(to contacts.Contact) error {
 	if s.Text == nil || *s.Text == "-" {
-		return
+		return nil
 	}
 	text := *s.Text
 	list, _ := s.ReadContacts() // Send.recipient has reported the error
 	whole, isSplit := s.splitName(list)
 	other, isContact := list.Named(text)
 	switch {
+	case isSplit && whole.DID.Canonical() != to.DID.Canonical():
+		return fmt.Errorf("nothing was sent, because %s is a contact too: to write to that one, put the name in quotes: holdmail send %s; "+
+			"to send the text %s to %s, give it on standard input", whole.Name, terminal.ShellWord(whole.Name), displayname.Quote(text), to.Name)
 	case s.isFile(text):
 		s.warnOfFile(text)
-	case isSplit:
-		s.Warnings.Warn("%s is taken as the text, and %s as the recipient; to write to %s, put that name in quotes: holdmail send %s",
-			displayname.Quote(text), to.Name, whole.Name, terminal.ShellWord(whole.Name))
 	case isContact && other.DID.Canonical() != to.DID.Canonical():
 		s.Warnings.Warn("%s is a contact, but is taken as the text: %s", displayname.Quote(text), sending.OneRecipient)
 	case isWholeDID(text):
 		s.Warnings.Warn("%s is a DID, but is taken as the text: %s", displayname.Quote(text), sending.OneRecipient)
 	}
+	return nil
 }
 
 func (s Send) warnOfFile(text string) {

@@ -80,7 +80,6 @@ func TestSendWarnsOfATextThatLooksLikeAnotherArgument(t *testing.T) {
 		"hello":           "",
 		"ann":             "",
 		file:              "is the name of a file, but is taken as the text; to send the file, write --attach ",
-		"Lee":             "to write to Ann Lee, put that name in quotes",
 		"Ann Lee":         "is a contact, but is taken as the text",
 		string(lee.DID()): "is a DID, but is taken as the text",
 	} {
@@ -92,6 +91,16 @@ func TestSendWarnsOfATextThatLooksLikeAnotherArgument(t *testing.T) {
 		if got, _ := (<-ann.got).Text(); got != text {
 			t.Errorf("ann has got %q, want %q", got, text)
 		}
+	}
+}
+
+func TestANameWithoutQuotesSendsNothingToAnotherContact(t *testing.T) {
+	u := newUser(t)
+	ann, lee := u.meet(t, "ann"), u.meet(t, "Ann Lee")
+	u.Attach = []string{wallettest.WriteFile(t, "contract.pdf", "secret")}
+	wallettest.WantError(t, Send{"ann", new("Lee"), u.MessageFlags}.Run(t.Context()), "put the name in quotes")
+	if got := len(ann.got) + len(lee.got); got != 0 {
+		t.Errorf("%d messages have arrived, want none", got)
 	}
 }
 
@@ -112,14 +121,23 @@ func TestCommandLinesOfSend(t *testing.T) {
 	}
 }
 
-func TestAReplyWarnsOfWhatItsWriterMayNotMean(t *testing.T) {
+func TestAReplyWarnsOfATextThatNamesAFile(t *testing.T) {
 	u := newUser(t)
 	u.receive(t, u.meet(t, "ben"), "1", true)
-	u.Anonymous = true
 	file := wallettest.WriteFile(t, "photo.jpg", "")
 	_, said := wallettest.Printed(t, func() error { return Reply{1, &file, u.MessageFlags}.Run(t.Context()) })
-	wallettest.WantSaid(t, said, "names the thread of message 1, from which its reader can tell that it is yours")
 	wallettest.WantSaid(t, said, "is the name of a file")
+}
+
+func TestAnAnonymousReplyNamesNoThread(t *testing.T) {
+	u := newUser(t)
+	ben := u.meet(t, "ben")
+	u.receive(t, ben, "1", true)
+	u.Anonymous = true
+	wallettest.Printed(t, func() error { return Reply{1, new("guess who"), u.MessageFlags}.Run(t.Context()) })
+	if got := <-ben.got; got.Thread != "" || got.From != "" {
+		t.Errorf("the reply has the thread %q and the sender %q, want neither", got.Thread, got.From)
+	}
 }
 
 func TestAReplyNeedsAProvedAndPresentSender(t *testing.T) {

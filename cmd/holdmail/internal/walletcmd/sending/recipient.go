@@ -117,13 +117,13 @@ const maxThreadBytes = 1024
 // BeginReply records that the sender of a letter has written, and returns the thread of the reply, or "".
 func (w Writer) BeginReply(l letter.Letter, sender contacts.Contact) (thread string) {
 	w.noteHeard(sender)
+	if w.Anonymous { // the reader could tell from the thread who has answered
+		return ""
+	}
 	thread = cmp.Or(l.Thread, l.ID)
 	if len(thread) > maxThreadBytes {
 		w.Warnings.Warn("the reply names no thread, because the id of that thread has %d bytes, and the limit is %d", len(thread), maxThreadBytes)
 		return ""
-	}
-	if w.Anonymous && thread != "" {
-		w.Warnings.Warn("the reply names the thread of message %d, from which its reader can tell that it is yours", l.Number)
 	}
 	return thread
 }
