@@ -142,13 +142,17 @@ func (f policyFlags) edit(ctx context.Context, change func(account, *simple.Deli
 		p = *r.Policy
 	}
 	d, ok := simple.Of(p.Rules)
-	if !ok {
+	if own, follows := ownWishes(&p); follows && a.persona != "" {
+		d = own
+	} else if !ok {
 		return errors.New(`your policy was written by hand, and this command would lose part of it. Save it with "holdmail policy show --json > policy.json", change the file, and run "holdmail policy set policy.json"`)
 	}
 	if err := change(a, &d); err != nil {
 		return err
 	}
-	p.Rules = d.Rules()
+	if p.Rules, err = a.rulesFor(ctx, d); err != nil {
+		return err
+	}
 	r.Policy = &p
 	return a.set(ctx, r)
 }

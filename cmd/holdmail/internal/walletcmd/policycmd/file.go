@@ -64,6 +64,7 @@ func (s policySet) Run(ctx context.Context) error {
 		return err
 	}
 	last.Record = *r.Record
+	stopFollowing(r.Policy)
 	if err := a.set(ctx, last); err != nil {
 		return err
 	}

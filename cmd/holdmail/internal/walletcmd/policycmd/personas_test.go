@@ -31,17 +31,9 @@ func TestTheMainPolicyNamesThePersonasThatReplaceIt(t *testing.T) {
 	wallettest.WantSaid(t, said, "")
 }
 
-func TestAPersonaThatAcceptsMailSaysThatTheMainRulesDoNotApply(t *testing.T) {
-	o := newOwner(t)
-	o.flags.Persona = "work"
-	_, said := printed(t, policyArchive{o.flags}.Run)
-	wallettest.WantSaid(t, said, "")
-
-	o.answers["policy"] = answer{http.StatusOK, o.record(t, simple.Delivery{Refuse: []string{"ads"}})}
-	_, said = printed(t, policyArchive{o.flags}.Run)
-	wallettest.WantSaid(t, said, "refusals of your main policy do not apply")
-	for _, run := range []func(context.Context) error{policyRefuse{o.flags, "ads"}.Run, policyNone{o.flags}.Run} {
-		_, said = printed(t, run)
-		wallettest.WantSaid(t, said, "")
-	}
+func TestAPersonaFromAFileSaysThatItReplacesTheMainPolicy(t *testing.T) {
+	k := newKeeper(t)
+	set := k.file(t, "work", simple.Delivery{Archive: true}.Rules()...)
+	wallettest.WantSaid(t, k.run(t, set), "")
+	wallettest.WantSaid(t, k.run(t, policyRefuse{k.flags, "ads"}, set), "replace your main policy")
 }

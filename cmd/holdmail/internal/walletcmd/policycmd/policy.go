@@ -191,15 +191,35 @@ func (a account) policyToChange(ctx context.Context) (client.PolicyRecord, error
 // policyDamaged is the code of the answer for a policy that the relay cannot read.
 const policyDamaged = "policy_damaged"
 
-// set replaces what is set at the relay, and prints it. r has the revision of the last change.
-func (a account) set(ctx context.Context, r client.PolicyRecord) error {
-	r.Revision++
-	if err := a.relay.SetPolicy(ctx, a.owner, a.persona, r); err != nil {
-		return policyError(cli.Interrupted(ctx, nameTarget(err, r.Policy)))
+// set replaces what is set at the relay, and prints it. A main policy also reaches the personas that follow it. r has the
+// revision of the last change.
+func (a account) set(ctx context.Context, r client.PolicyRecord) (err error) {
+	var updates []update
+	if a.persona == "" {
+		if updates, err = a.updatesFor(ctx, r.Policy); err != nil {
+			return err
+		}
 	}
+	if err := a.store(ctx, r); err != nil {
+		return err
+	}
+	for _, u := range updates {
+		err = cmp.Or(err, a.apply(ctx, u))
+	}
+	if err != nil {
+		return err
+	}
+	r.Revision++
 	defer a.nameOtherRelays()
 	defer a.tellOfReplaced(ctx, r.Policy, a.reporter(ctx))
 	return a.print(ctx, r)
+}
+
+// store replaces the account's record at the relay. r has the revision of the last change.
+func (a account) store(ctx context.Context, r client.PolicyRecord) error {
+	r.Revision++
+	err := a.relay.SetPolicy(ctx, a.owner, a.persona, r)
+	return policyError(cli.Interrupted(ctx, nameTarget(err, r.Policy)))
 }
 
 // nameOtherRelays names the relays in the owner's DID that a change has not reached.

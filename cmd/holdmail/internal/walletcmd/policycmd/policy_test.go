@@ -27,10 +27,8 @@ func TestDocsShowWhatExplainPrints(t *testing.T) {
 		Scope: policy.Scope{Type: policy.DIDScope},
 		Rules: simple.Delivery{Refuse: []string{"ads"}, Copies: []policy.Target{relayAt("friend.example", "#cache")}}.Rules(),
 	}}
-	work := &policy.Record{Policy: &policy.Policy{
-		Scope: policy.Scope{Type: policy.PersonaScope},
-		Rules: simple.Delivery{Forward: &office}.Rules(),
-	}}
+	rules, _ := inheritanceOf(own.Policy).rulesFor(simple.Delivery{Forward: &office})
+	work := &policy.Record{Policy: &policy.Policy{Scope: policy.Scope{Type: policy.PersonaScope}, Rules: rules}}
 	for _, tt := range []struct {
 		command string
 		persona *policy.Record
