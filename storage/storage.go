@@ -39,6 +39,10 @@ type Envelope struct {
 
 	Extras []Extra  // the copies that the owners can do without
 	Listed []string // the recipients whose owners are on the relay's list: see Shares
+
+	// SpareBytes must stay free after each copy, below the caps and the shares, or the envelope counts as exceeding them.
+	// Engines do not keep the value.
+	SpareBytes int64
 }
 
 // Extra names a copy of an envelope that is not the only one for its owner: see Shares.

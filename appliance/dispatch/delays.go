@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/internal/posting"
 	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/appliance/outbound"
 	"github.com/holdmail/holdmail/appliance/resolve"
@@ -52,6 +53,8 @@ func failureOf(err error) failure {
 		return failure{reason: err.Error(), backoff: unreachableBackoff}
 	case f.Status == http.StatusInternalServerError: // it may be about this envelope, so Retry-After must not stop others
 		return failure{reason: f.Message, backoff: rejectedBackoff}
+	case f.Status == http.StatusRequestEntityTooLarge && f.Limit.Name == posting.Space:
+		return failure{reason: reasonNoRoomForPart, final: true}
 	case f.Status != 0:
 		return failure{reason: f.Message, final: verdict.Of(f.Status, f.ByRelay, f.RetryAfter).Ends(), backoff: rejectedBackoff, retryAfter: f.RetryAfter}
 	case f.Party == egress.Relay:

@@ -34,6 +34,8 @@ const (
 	reasonSentBack = "it came again after it was sent on, so the next relay may have sent it back"
 	reasonNoRoom   = "there was no room for this copy"
 	reasonOmitted  = "steps were left out"
+
+	reasonNoRoomForPart = "there was no room for all parts of a large file"
 )
 
 // deadLetter returns the note for the copy in the mailbox here.

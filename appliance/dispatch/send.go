@@ -73,6 +73,9 @@ func (d delivery) header() http.Header {
 	h := http.Header{}
 	h.Set(outbound.ForwardedHeader, "1")
 	h.Set(outbound.TTLHeader, strconv.FormatInt(max(int64(time.Until(d.expires)/time.Second)-1, 1), 10))
+	if d.target().Type != policy.Forward && !d.isExtra() {
+		h.Set(parts.NeededHeader, "1")
+	}
 	if d.Tag != "" {
 		h.Set(outbound.TagHeader, url.PathEscape(d.Tag))
 	}

@@ -29,6 +29,7 @@ type copies struct {
 	stepsLeftOut bool
 	shortened    bool   // the sender has asked for a short life, so an expiry is no loss
 	part         bool   // the envelope is a part of a large file
+	spareBytes   int64  // the value of storage.Envelope.SpareBytes
 	epoch        []byte // an envelope from another epoch is no repeat, because it may be lost; nil without receipts
 }
 
@@ -48,7 +49,7 @@ func (c copies) note() []byte {
 
 // asDeadLetter returns a copy for the mailbox alone.
 func (c copies) asDeadLetter(note []byte) copies {
-	return copies{mailbox: c.mailbox, names: []string{c.mailbox}, ttl: c.ttl, shortened: c.shortened, deadLetter: note, part: c.part, epoch: c.epoch}
+	return copies{mailbox: c.mailbox, names: []string{c.mailbox}, ttl: c.ttl, shortened: c.shortened, deadLetter: note, part: c.part, spareBytes: c.spareBytes, epoch: c.epoch}
 }
 
 // decide returns the copies for the mailboxes that accept an envelope. If none does, it returns the
@@ -165,7 +166,7 @@ func (s *Service) batchOf(ctx context.Context, packed []byte, all []copies) (b b
 		at, found := shared[ttl]
 		if !found || c.note() != nil {
 			at = len(b.envelopes)
-			b.envelopes = append(b.envelopes, storage.Envelope{Body: packed, Source: SourceOf(ctx), TTL: ttl, Shortened: c.shortened, Note: c.note()})
+			b.envelopes = append(b.envelopes, storage.Envelope{Body: packed, Source: SourceOf(ctx), TTL: ttl, Shortened: c.shortened, Note: c.note(), SpareBytes: c.spareBytes})
 		}
 		if c.note() == nil {
 			shared[ttl] = at
@@ -212,7 +213,7 @@ func IsFull(err error) bool {
 
 // split returns the copies that a deposit needs, and each one that it can do without.
 func (c copies) split() (needed copies, extra []copies) {
-	archive := copies{mailbox: c.mailbox, names: []string{ArchiveOf(c.mailbox)}, ttl: c.ttl, shortened: c.shortened}
+	archive := copies{mailbox: c.mailbox, names: []string{ArchiveOf(c.mailbox)}, ttl: c.ttl, shortened: c.shortened, spareBytes: c.spareBytes}
 	outbox := copies{mailbox: c.mailbox, names: []string{OutboxOf(c.mailbox)}, ttl: c.ttl, shortened: c.shortened, job: c.job, relays: c.relays}
 	switch {
 	case c.inMailbox():

@@ -31,6 +31,7 @@ var ErrNoOwner = errors.New(verdict.NoOwner + ": it has no valid signing key")
 //
 // The delivery policies of the recipients may put the envelope elsewhere or refuse it. A recipient that
 // refuses it gets no id. Deposit returns a *Refusal if all refuse it. It skips extra copies that find no room.
+// It refuses another relay's extra copy of a part that would leave its sender less than 2 MiB.
 //
 // If this relay keeps mail for some of the DIDs only, Deposit ignores the others, but charges for
 // all of them: probing the list must not be cheaper than a deposit.
@@ -79,6 +80,9 @@ func (s *Service) Deposit(ctx context.Context, packed []byte, labels Labels) (id
 	}
 	for i := range accepted {
 		accepted[i].part = isPart
+		if isPart && labels.Copy && !labels.Needed {
+			accepted[i].spareBytes = parts.CopySpareBytes
+		}
 	}
 	if isOfUpload && s.Receipts != nil { // after the policies, so that a sender whom they refuse learns of no discard
 		return s.depositWithReceipt(ctx, packed, accepted, exchange)
@@ -93,6 +97,9 @@ func (s *Service) depositCopies(ctx context.Context, packed []byte, accepted []c
 		fresh = missing
 		ids, err := s.store(ctx, packed, missing)
 		s.countLeftOut(missing, ids)
+		if errors.Is(err, storage.ErrFull) && missing[0].spareBytes > 0 { // the owner has lost nothing
+			return ids, parts.ErrNoRoomForCopy
+		}
 		s.countRefused(missing, ids, err)
 		return ids, err
 	})

@@ -15,6 +15,7 @@ type Labels struct {
 	TTL       time.Duration // the envelope may expire after this time; 0 for no wish
 	Forwarded bool          // another relay has sent the envelope on, so it is not forwarded again
 	Copy      bool          // another relay has sent it as a copy, so it does not leave this one
+	Needed    bool          // the Copy is no extra one, because no mailbox has the envelope yet
 	Archive   bool          // it goes to the recipients' archives, in place of their mailboxes
 	Recipient string        // the only one to store it for, as ShortName names it; "" for all
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/internal/parts"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 )
 
@@ -26,7 +27,10 @@ const (
 // RouteLabels returns what the headers of a request say about the way that an envelope has come. They need no proof,
 // because they can only shorten its further way.
 func RouteLabels(h http.Header) mailbox.Labels {
-	return mailbox.Labels{Forwarded: h.Get(ForwardedHeader) != "", Copy: h.Get(CopyHeader) != "", Recipient: h.Get(RecipientHeader)}
+	return mailbox.Labels{
+		Forwarded: h.Get(ForwardedHeader) != "", Copy: h.Get(CopyHeader) != "", Needed: h.Get(parts.NeededHeader) != "",
+		Recipient: h.Get(RecipientHeader),
+	}
 }
 
 // LabelsAt reports whether the relay with these endpoints takes envelopes at to: at one of them, or below it

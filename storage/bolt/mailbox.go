@@ -163,7 +163,7 @@ func (s *Store) newDeposit(envelopes []storage.Envelope) (*deposit, error) {
 		}
 		a := addition{ttl: e.TTL, from: s.shareOf(e.Source), body: e.Body, checksum: checksum(e.Body), note: e.Note, noteRoomBytes: noteRoom(e.Note)}
 		a.owners, a.persons = distinctOwners(e.Recipients)
-		a.extras, a.shortened = extrasOf(e.Extras), e.Shortened
+		a.extras, a.shortened, a.spareBytes = extrasOf(e.Extras), e.Shortened, e.SpareBytes
 		for _, name := range e.Listed {
 			a.listed = append(a.listed, ownerOf(name))
 		}

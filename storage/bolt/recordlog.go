@@ -84,6 +84,7 @@ type addition struct {
 	checksum      uint32 // the body's checksum
 	note          []byte // nil if there is none
 	noteRoomBytes int    // bytes that are reserved for the note
+	spareBytes    int64  // the value of storage.Envelope.SpareBytes
 
 	shortened bool // the value of storage.Envelope.Shortened
 }
@@ -118,7 +119,7 @@ func (l *recordLog) add(key []byte, a addition) error {
 		shared:         len(a.owners) > 1,
 	}
 	shares := l.sharesOf(a)
-	if err := l.makeSpace(a, shares, r.countedBytes()); err != nil {
+	if err := l.makeSpace(a, shares, r.countedBytes()+a.spareBytes); err != nil {
 		return err
 	}
 	if err := l.setExpiry(key, &r, a.ttl); err != nil {

@@ -164,7 +164,7 @@ func (m *Mailbox) depositArguments(ctx context.Context, envelopes []storage.Enve
 	} {
 		limits = appendNumber(appendNumber(limits, t.Bytes), int64(t.Messages))
 	}
-	args = append(make([]any, 0, 3+14*len(envelopes)), limits, len(envelopes))
+	args = append(make([]any, 0, 3+15*len(envelopes)), limits, len(envelopes))
 	for _, e := range envelopes {
 		to := distinct(e.Recipients)
 		if len(to) == 0 {
@@ -181,7 +181,7 @@ func (m *Mailbox) depositArguments(ctx context.Context, envelopes []storage.Enve
 		if err != nil {
 			return nil, now, err
 		}
-		args = append(args, len(e.Body)+room, ttl.Milliseconds(), e.Source.Onion, e.Source.Name, now.Format(timeFormat), rest, room, e.Note, e.Shortened, len(to))
+		args = append(args, len(e.Body)+room, ttl.Milliseconds(), e.Source.Onion, e.Source.Name, now.Format(timeFormat), rest, room, e.Note, e.Shortened, e.SpareBytes, len(to))
 		for _, name := range to {
 			quoted, err := jsontext.AppendQuote(nil, name)
 			if err != nil {

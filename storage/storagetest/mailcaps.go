@@ -110,6 +110,28 @@ func testSourceShare(t *testing.T, open Open) {
 		b.totals()
 	})
 	t.Run("of the mailbox of a listed owner", func(t *testing.T) { testListedShare(t, open) })
+	t.Run("with bytes to spare", func(t *testing.T) { testSpareBytes(t, open) })
+}
+
+func testSpareBytes(t *testing.T, open Open) {
+	limit := storage.Totals{Bytes: 1000, Messages: 9}
+	for _, limited := range []func(*storage.Options){
+		func(o *storage.Options) { o.Shares.SourceMailbox = limit },
+		func(o *storage.Options) { o.Shares.Source = limit },
+		func(o *storage.Options) { o.Caps.RecipientBytes = limit.Bytes },
+	} {
+		b := open.open(t, limited)
+		deposit := func(size int, spare int64) error {
+			e := storage.Envelope{Recipients: []string{"ann"}, Body: []byte(body("x", size)), Source: storage.Source{Name: "network"}, SpareBytes: spare}
+			_, err := b.Mail.Add(b.Context(), e)
+			return err
+		}
+		b.wantKept(deposit(300, 400))
+		b.wantFull(deposit(301, 400))
+		b.wantKept(deposit(300, 400))
+		b.wantKept(deposit(400, 0))
+		b.totals()
+	}
 }
 
 func testListedShare(t *testing.T, open Open) {

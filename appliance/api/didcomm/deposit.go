@@ -14,6 +14,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/holdmail/holdmail/appliance/api"
+	"github.com/holdmail/holdmail/appliance/internal/parts"
 	"github.com/holdmail/holdmail/appliance/internal/posting"
 	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/appliance/mailbox"
@@ -48,6 +49,9 @@ func (a *API) deposit(status int, archive bool) api.Handler {
 			labels.TTL = max(labels.TTL-time.Since(start), time.Millisecond)
 		}
 		ids, err := a.Mailbox.Deposit(withReceipts(w, r), packed, labels)
+		if errors.Is(err, parts.ErrNoRoomForCopy) {
+			return refuseCopy(w)
+		}
 		if err != nil {
 			return refusedBy(w, err)
 		}
@@ -269,6 +273,13 @@ func refusal(status int, code, message string) *api.Error {
 func tooLarge(w http.ResponseWriter, maxBytes int64) *api.Error {
 	posting.Limit{Name: posting.Policy, Bytes: maxBytes}.Set(w.Header())
 	return refusal(http.StatusRequestEntityTooLarge, mailbox.EnvelopeTooLarge, "the envelope is larger than its recipient allows")
+}
+
+// refuseCopy answers a copy of a part that finds no room. Relays of all releases give up a copy after a 413, while whole
+// messages would wait behind it after a 429. It is no *api.Error: holdmail status would list it among the refused requests.
+func refuseCopy(w http.ResponseWriter) error {
+	posting.Limit{Name: posting.Space}.Set(w.Header())
+	return api.JSON(w, http.StatusRequestEntityTooLarge, coded{Error: parts.ErrNoRoomForCopy.Error(), Code: mailbox.EnvelopeTooLarge})
 }
 
 // refusedBy returns the response to a deposit that the recipients' policies refuse. It returns all other

@@ -6,10 +6,21 @@ package parts
 import (
 	"bytes"
 	"encoding/base64"
+	"errors"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 )
+
+// CopySpareBytes is the room that an extra copy of a part must leave to its sender. A file may never become whole, and
+// must not keep whole messages out.
+const CopySpareBytes = 2 << 20
+
+// ErrNoRoomForCopy means that an extra copy of a part would not leave CopySpareBytes.
+var ErrNoRoomForCopy = errors.New("the room that is left is kept for whole messages, and not for copies of parts")
+
+// NeededHeader, with the value "1", says that a relay's copy is no extra one, because no mailbox has the envelope yet.
+const NeededHeader = "Holdmail-Needed"
 
 // maxHeaderBytes is the length of the longest protected header that Is decodes. The form writes about 300 bytes.
 const maxHeaderBytes = 8 << 10

@@ -28,23 +28,27 @@ func withNeighbours(t *testing.T, story func(t *testing.T, n neighbours)) {
 		t.Run(engine, func(t *testing.T) {
 			t.Parallel()
 			ca := newCertificateAuthority(t)
-			p := ca.issue(t, "localhost")
 			start := func() *relay {
-				r := newRelay(t, "HOLDMAIL_TLS_CERT="+p.Chain, "HOLDMAIL_TLS_KEY="+p.Key, "SSL_CERT_FILE="+ca.File, atHome, withOpenPayload,
-					"ARCHON_DIDCOMM_DB="+engine, "HOLDMAIL_MAX_RECIPIENT_MESSAGES=3", "HOLDMAIL_OPENPAYLOAD_MAX_BYTES=4mb")
-				if engine == "redis" {
-					server := redistest.New(t)
-					server.Start(t)
-					r.Env = append(r.Env, "ARCHON_REDIS_URL="+server.URL)
-				}
-				r.overTLS(ca.pool(), "localhost")
-				r.Env = append(r.Env, "HOLDMAIL_PUBLIC_URL=https://localhost"+r.URL[strings.LastIndexByte(r.URL, ':'):])
-				r.start(t)
-				return r
+				return startNeighbour(t, ca, engine, withOpenPayload, "HOLDMAIL_MAX_RECIPIENT_MESSAGES=3", "HOLDMAIL_OPENPAYLOAD_MAX_BYTES=4mb")
 			}
 			story(t, neighbours{start(), start(), ca})
 		})
 	}
+}
+
+// startNeighbour starts a relay that can reach others with the same authority.
+func startNeighbour(t *testing.T, ca *certificateAuthority, engine string, env ...string) *relay {
+	p := ca.issue(t, "localhost")
+	r := newRelay(t, append(env, "HOLDMAIL_TLS_CERT="+p.Chain, "HOLDMAIL_TLS_KEY="+p.Key, "SSL_CERT_FILE="+ca.File, atHome, "ARCHON_DIDCOMM_DB="+engine)...)
+	if engine == "redis" {
+		server := redistest.New(t)
+		server.Start(t)
+		r.Env = append(r.Env, "ARCHON_REDIS_URL="+server.URL)
+	}
+	r.overTLS(ca.pool(), "localhost")
+	r.Env = append(r.Env, "HOLDMAIL_PUBLIC_URL=https://localhost"+r.URL[strings.LastIndexByte(r.URL, ':'):])
+	r.start(t)
+	return r
 }
 
 // routeTo returns a plan with one step for the relay at a URL. A Store also keeps the message here.
@@ -102,6 +106,52 @@ func (s payloadShelf) awaitCount(t testing.TB, n int) {
 		a := s.relay.send(t, s.summary())
 		return strings.Contains(string(a.Body), fmt.Sprintf(`"count":%d}`, n)), fmt.Sprintf("%d %s, want %d messages", a.Status, a.Body, n)
 	})
+}
+
+func TestCopiesOfPartsLeaveRoomForWholeMessages(t *testing.T) {
+	t.Parallel()
+	const size = 900 << 10
+	for _, engine := range testedEngines() {
+		t.Run(engine, func(t *testing.T) {
+			t.Parallel()
+			ca := newCertificateAuthority(t)
+			own := startNeighbour(t, ca, engine)
+			friend := startNeighbour(t, ca, engine, "ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=3mb", "ARCHON_DIDCOMM_UPLOAD_LIMIT=1mb")
+			part := func(text string, to wallet) []byte {
+				_, rest, _ := strings.Cut(string(envelope(size, text, to)), ",")
+				return []byte(`{"protected":"` + base64.RawURLEncoding.EncodeToString([]byte(`{"holdmail_part":true}`)) + `",` + rest)
+			}
+			ann := newWallet(t)
+			own.setRules(t, ann, ofDID(ann), 1, routeTo("Store", friend.publicURL()))
+			first, whole := part("1", ann), envelope(size, "photo", ann)
+			for _, packed := range [][]byte{first, part("2", ann), part("3", ann), whole} {
+				wantDeposit(t, own, packed, http.StatusOK)
+			}
+			if mail := friend.awaitMessages(t, ann, 2); mail[0].Message != string(first) || mail[1].Message != string(whole) {
+				t.Error("the friend's relay has other copies than the first part and the whole message")
+			}
+			eventually(t, time.Minute, func() (bool, string) {
+				got := own.reportFor(t, ann).Targets
+				isSettled := len(got) == 1 && got[0].Failed == 2 && got[0].Waiting == 0 && !got[0].Failing
+				return isSettled && strings.Contains(got[0].Reason, "no room"), fmt.Sprintf("targets %+v, want two copies that found no room", got)
+			})
+			losses := friend.postJSON(t, "/delivery-policies/report", merged(friend.boundProof(t, ann), extra{"losses": true}))
+			if !strings.Contains(string(losses.Body), `"refused":{"count":0}`) {
+				t.Errorf("the friend's relay reports %s, want no loss", losses.Body)
+			}
+
+			onlyThere := routeTo("Store", friend.publicURL())
+			step := onlyThere["action"].(extra)["steps"].([]extra)[0]
+			step["targets"], step["placement"].(extra)["desired_replicas"] = step["targets"].([]extra)[1:], 1
+			for _, only := range []extra{onlyThere, routeTo("Forward", friend.publicURL())} {
+				bob := newWallet(t)
+				own.setRules(t, bob, ofDID(bob), 1, only)
+				wantDeposit(t, own, part("1", bob), http.StatusOK)
+				wantDeposit(t, own, part("2", bob), http.StatusOK)
+				friend.awaitMessages(t, bob, 2)
+			}
+		})
+	}
 }
 
 func TestAMoveTakesAlongOnlyTheOwnersMailAndGetsItsCopies(t *testing.T) {

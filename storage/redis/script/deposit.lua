@@ -16,7 +16,7 @@ local function read_envelopes()
   local all = {}
   for i = 1, number() do
     local e = {size = number(), ttl = number(), from = source_of(text(), text()), received = text(), rest = text(), room = number(), note = text(),
-      shortened = text() == '1', to = {}}
+      shortened = text() == '1', spare = number(), to = {}}
     for j = 1, number() do e.to[j] = {name = text(), json = text(), as = text(), listed = text() == '1', new = false} end
     all[i] = e
   end
@@ -26,20 +26,20 @@ end
 -- admit counts an envelope. If that would exceed a limit, it returns the index of the mail that the limit is for.
 local function admit(e, limits)
   for _, r in ipairs(e.to) do read_totals(r.name, e.from) end
-  local n, new = #e.to, 0
+  local n, new, size = #e.to, 0, e.size + e.spare
   for _, r in ipairs(e.to) do
     r.new = not knows(person_of(r.name))
     if r.new then new = new + 1 end
   end
-  if not within('holdmail:totals', '', n * e.size, n, limits.all) then return 'holdmail:expiry' end
-  if new > 0 and not within('holdmail:totals', 'new ', new * e.size, new, limits.new) then return 'holdmail:expiry' end
+  if not within('holdmail:totals', '', n * size, n, limits.all) then return 'holdmail:expiry' end
+  if new > 0 and not within('holdmail:totals', 'new ', new * size, new, limits.new) then return 'holdmail:expiry' end
   local source, mailbox = limits.source, limits.source_mailbox
   if e.from == 'onion' then source, mailbox = limits.onion, limits.onion_mailbox end
-  if e.from ~= '' and not within('holdmail:totals', e.from .. ' ', n * e.size, n, source) then return 'holdmail:expiry' end
+  if e.from ~= '' and not within('holdmail:totals', e.from .. ' ', n * size, n, source) then return 'holdmail:expiry' end
   for _, r in ipairs(e.to) do
-    if not within(totals_key(r.name), '', e.size, 1, limits.mailbox) then return order_key(r.name) end
+    if not within(totals_key(r.name), '', size, 1, limits.mailbox) then return order_key(r.name) end
     local share = r.listed and e.from ~= 'onion' and limits.listed_mailbox or mailbox
-    if e.from ~= '' and not within(totals_key(r.name), e.from .. ' ', e.size, 1, share) then return order_key(r.name) end
+    if e.from ~= '' and not within(totals_key(r.name), e.from .. ' ', size, 1, share) then return order_key(r.name) end
   end
   for _, r in ipairs(e.to) do
     r.extra = r.as ~= '' and extra_for(r.as, not r.new) or nil
