@@ -33,6 +33,11 @@ func (a *API) deliver(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	if endpoint == "" && len(packed) == 0 {
+		// A wallet that cannot read its policy asks so at each read whether the relay serves it. As an *api.Error, holdmail
+		// status would list that among the refused requests.
+		return api.JSON(w, http.StatusBadRequest, map[string]string{"error": verdict.BadEndpoint})
+	}
 	ids, err := a.Outbound.Deliver(withReceipts(w, r), endpoint, packed, limits(a.DeliverLimits, r)...)
 	if f, ok := errors.AsType[*egress.Failure](err); ok {
 		f.Limit.Set(w.Header())

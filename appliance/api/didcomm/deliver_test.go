@@ -60,6 +60,15 @@ func TestDeliver(t *testing.T) {
 	}
 }
 
+func TestAnEmptyDeliveryOnlyShowsThatTheOwnerIsServed(t *testing.T) {
+	r, o := newDeliverer()
+	res, body := r.call(t, "POST", "/api/v1/deliver", signed(ann, "valid", "ann", delivery("", "")))
+	check(t, res, body, 400, `{"error":"invalid endpoint URL"}`)
+	if o.delivered != nil {
+		t.Errorf("delivered %q, want nothing", o.delivered)
+	}
+}
+
 func TestInvalidDeliveriesAreRefused(t *testing.T) {
 	valid := delivery("https://relay.example", envelope)
 	for name, tt := range map[string]struct {
