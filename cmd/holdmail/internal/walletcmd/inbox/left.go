@@ -21,12 +21,7 @@ const (
 
 // Left is what this computer has left in one mailbox. Losing it only repeats downloads.
 type Left struct {
-	Parts []LeftPart `json:"parts"`          // in the order of the relay
-	Room  int64      `json:"room,omitempty"` // for one sender, in bytes; 0 if it is unknown
-	// CanSkip means that the relay leaves out the envelopes that a fetch names as saved.
-	CanSkip bool `json:"canSkip,omitempty"`
-	// After is for a relay that cannot skip. It is the relay's id of a message up to which only Parts are left.
-	After string `json:"after,omitempty"`
+	Parts []LeftPart `json:"parts"` // in the order of the relay
 }
 
 // LeftPart is a part that this computer has downloaded, and has not removed from the relay. The inbox may lack it.

@@ -249,7 +249,6 @@ type sorter struct {
 
 	after     string // the relay's id of the last message that stays
 	hasKept   bool   // a message stays that the visit does not know
-	settled   string // the last value of after before which no message needs an acknowledgement
 	removed   int    // messages that may be acknowledged
 	forWallet int    // new messages that stay for the wallet
 }
@@ -268,7 +267,7 @@ func (c collector) newSorter(store *inbox.Store, relay *client.Client) *sorter {
 // begin prepares for a pass that begins after a cursor.
 func (s *sorter) begin(after string) {
 	s.store.Reset()
-	s.after, s.settled, s.hasKept, s.removed = after, "", false, 0
+	s.after, s.hasKept, s.removed = after, false, 0
 }
 
 // Save implements pickup.Store.
@@ -296,21 +295,7 @@ func (s *sorter) Save(m client.Message) error {
 
 func (s *sorter) leave(m client.Message) error {
 	s.after = m.ID
-	if s.removed == 0 && !s.hasKept {
-		s.settled = m.ID
-	}
 	return pickup.ErrLeave
-}
-
-// passed returns the relay's id of a message up to which only listed parts stay after a pass, or "".
-func (s *sorter) passed(err error) string {
-	switch {
-	case s.keepAll || s.unsorted != nil: // the pass may have begun after other mail
-		return ""
-	case err != nil || s.hasKept:
-		return s.settled
-	}
-	return s.after
 }
 
 // Sync implements pickup.Store.

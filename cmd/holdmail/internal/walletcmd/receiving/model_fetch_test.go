@@ -20,7 +20,7 @@ type modelFetch struct {
 func (h *history) beginFetch(f fault, keeps bool) {
 	h.relay.change(func() { h.relay.fault, h.relay.served, h.relay.removed, h.relay.hasFailed = f, nil, nil, false })
 	h.fetch = &modelFetch{keeps: keeps, before: h.relay.state()}
-	if h.fetch.before.isOld && (keeps || h.hasLostParts) { // it can skip only the start of a mailbox
+	if h.fetch.before.isOld && (keeps || h.hasLostParts) { // it sends all that stays
 		h.mayRepeat = true
 	}
 }
@@ -83,9 +83,6 @@ func (h *history) forgetDownloads(after relayState) {
 // checkRemovals checks that the command has removed only saved mail, and no part that another computer may need.
 func (h *history) checkRemovals(after relayState) {
 	parts := h.partsIn(h.fetch.before.mail)
-	if after.isOld { // it does not tell which parts are gone
-		parts = max(parts, len(h.downloads))
-	}
 	for _, m := range after.removed {
 		e := h.envelopeOf(m)
 		isDue := after.isCrowdedBy(parts) || h.now-h.downloads[m.ID] > uploadTime
@@ -102,7 +99,9 @@ func (h *history) partsIn(mail []client.Message) int {
 	return len(slices.DeleteFunc(slices.Clone(mail), func(m client.Message) bool { return !h.envelopeOf(m).isPart() }))
 }
 
-func (s relayState) isCrowdedBy(parts int) bool { return 2*parts*minPartBytes >= s.room }
+func (s relayState) isCrowdedBy(parts int) bool {
+	return parts > 0 && (s.isOld || 2*parts*minPartBytes >= s.room)
+}
 
 // checkRest checks the mail that stays at the relay after a complete fetch.
 func (h *history) checkRest(after relayState) {

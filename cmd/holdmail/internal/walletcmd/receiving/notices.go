@@ -327,13 +327,9 @@ func (a adviser) peek(ctx context.Context, relay *client.Client) (bool, error) {
 	defer relay.HTTP.CloseIdleConnections()
 	relay.Peek = true
 	relay.MaxEnvelope = 1 << 10 // the beginning of an envelope is enough
-	left := a.inbox.LeftIn(a.mailboxAt(relay))
 	var saved []string
-	for _, p := range left.Parts {
+	for _, p := range a.inbox.LeftIn(a.mailboxAt(relay)).Parts {
 		saved = append(saved, p.RelayID)
-	}
-	if !slices.ContainsFunc(left.Parts, isOverdue) { // the relay may have a new store by now
-		relay.After = left.After
 	}
 	err := relay.WithSaved(saved, func(int64) {}).FetchEach(ctx, a.owner, 0, func(m client.Message) error {
 		if m.Envelope == "" && slices.Contains(saved, m.ID) {

@@ -27,19 +27,18 @@ func (r *reader) video() (parts []string, letter, content string) {
 }
 
 func TestAtTheBoundPartsStayAtTheRelayUntilTheirLetterComes(t *testing.T) {
-	atEachRelay(t, 2, func(t *testing.T, r *reader, relay *flakyRelay) {
-		parts, file := r.upload()
-		r.save(parts[0])
-		r.fillBound()
-		relay.deposit(parts[1], parts[2], r.text("hello"))
-		r.wantFetched(t, "", "#1")
-		r.wantNames(t, "parts/*", 2)
-		r.wantFetched(t, "", "")
-		relay.want(t, 3, 2)
-		relay.deposit(r.letterWith(file))
-		r.wantFetched(t, "", "#2 "+scan)
-		relay.want(t, 3, 0)
-	})
+	r, relay := readerAtRelay(t, 2)
+	parts, file := r.upload()
+	r.save(parts[0])
+	r.fillBound()
+	relay.deposit(parts[1], parts[2], r.text("hello"))
+	r.wantFetched(t, "", "#1")
+	r.wantNames(t, "parts/*", 2)
+	r.wantFetched(t, "", "")
+	relay.want(t, 3, 2)
+	relay.deposit(r.letterWith(file))
+	r.wantFetched(t, "", "#2 "+scan)
+	relay.want(t, 3, 0)
 }
 
 func TestOnAFullDiskATextPassesThePartsBeforeIt(t *testing.T) {
@@ -66,27 +65,25 @@ func TestOnAFullDiskATextPassesThePartsBeforeIt(t *testing.T) {
 }
 
 func TestPartsThatWereLeftEarlierMakeRoomForAText(t *testing.T) {
-	atEachRelay(t, 10_000, func(t *testing.T, r *reader, relay *flakyRelay) {
-		r.onDisk("4m")
-		parts, _, _ := r.video()
-		relay.deposit(parts...)
-		r.wantFetched(t, "", "")
-		disktest.Fill(t, r.mail())
-		relay.deposit(r.text("hello"))
-		r.wantFetched(t, "", "#1")
-	})
+	r, relay := readerAtRelay(t, 10_000)
+	r.onDisk("4m")
+	parts, _, _ := r.video()
+	relay.deposit(parts...)
+	r.wantFetched(t, "", "")
+	disktest.Fill(t, r.mail())
+	relay.deposit(r.text("hello"))
+	r.wantFetched(t, "", "#1")
 }
 
 func TestDroppedPartsAreTakenOnceThereIsRoom(t *testing.T) {
-	atEachRelay(t, 3, func(t *testing.T, r *reader, relay *flakyRelay) {
-		parts, _ := r.upload()
-		junk := r.fillBound()
-		relay.deposit(parts...)
-		r.wantFetched(t, "", "")
-		relay.want(t, 3, 3)
-		must(t, os.Remove(junk))
-		r.wantFetched(t, "", "")
-		relay.want(t, 3, 0)
-		r.wantNames(t, "parts/*", 3)
-	})
+	r, relay := readerAtRelay(t, 3)
+	parts, _ := r.upload()
+	junk := r.fillBound()
+	relay.deposit(parts...)
+	r.wantFetched(t, "", "")
+	relay.want(t, 3, 3)
+	must(t, os.Remove(junk))
+	r.wantFetched(t, "", "")
+	relay.want(t, 3, 0)
+	r.wantNames(t, "parts/*", 3)
 }

@@ -1,7 +1,6 @@
 package receiving
 
 import (
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -25,8 +24,8 @@ type flakyRelay struct {
 }
 
 type relayState struct {
-	isOld    bool // it ignores the member "saved", and names its room only in the form
-	room     int  // bytes; 0 means no form
+	isOld    bool // it ignores the member "saved"
+	room     int  // bytes
 	refused  time.Time
 	mail     []client.Message
 	lastID   int
@@ -54,7 +53,6 @@ func newFlakyRelay(t *testing.T) *flakyRelay {
 	})
 	mux.HandleFunc("/api/v1/messages/fetch", r.fetch)
 	mux.HandleFunc("/api/v1/messages/remove", r.remove)
-	mux.HandleFunc("GET /{$}", r.form)
 	server := httptest.NewServer(mux)
 	server.Config.SetKeepAlivesEnabled(false) // a command leaves its idle connections to the end of its process
 	t.Cleanup(server.Close)
@@ -83,13 +81,6 @@ func (r *flakyRelay) deposit(envelopes ...string) {
 	}
 }
 
-func (r *flakyRelay) form(w http.ResponseWriter, _ *http.Request) {
-	if room := r.state().room; room > 0 {
-		w.Header().Set("Content-Type", "text/html")
-		fmt.Fprintf(w, `<p data-offer="%s">`, base64.StdEncoding.EncodeToString(fmt.Appendf(nil, `{"uploadLimit":1,"room":%d}`, room)))
-	}
-}
-
 func (r *flakyRelay) fetch(w http.ResponseWriter, request *http.Request) {
 	var asked struct {
 		After string
@@ -99,10 +90,6 @@ func (r *flakyRelay) fetch(w http.ResponseWriter, request *http.Request) {
 	json.NewDecoder(request.Body).Decode(&asked)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if asked.After > fmt.Sprintf("%06d", r.lastID) && r.isOld {
-		w.WriteHeader(http.StatusBadRequest)
-		return
-	}
 	if !r.isOld {
 		w.Header().Set("Holdmail-Room", fmt.Sprint(r.room))
 	}

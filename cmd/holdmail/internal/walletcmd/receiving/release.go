@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sort"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
@@ -33,9 +31,6 @@ func (v *visit) settle(ctx context.Context) error {
 	}
 	if err := v.release(ctx); err != nil {
 		return err
-	}
-	if slices.ContainsFunc(v.left.Parts, isOverdue) { // a cursor never shows that a part is gone
-		v.left.After = ""
 	}
 	fitting := v.lackingThatFit()
 	hasNoRoom := func(p inbox.LeftPart) bool { return v.lacking[p.ID] != "" && (v.isFull || !fitting[p.ID]) }
@@ -75,35 +70,31 @@ func (v *visit) release(ctx context.Context) error {
 	if v.sorter.keepAll {
 		return nil
 	}
-	claimed, due, err := v.due(ctx)
-	v.wanted = v.gatherer.admit(slices.DeleteFunc(slices.Clone(due), v.isLoose))
-	if err != nil || (len(claimed)+len(v.wanted) == 0 && !slices.ContainsFunc(due, v.isLoose)) {
+	claimed, due, err := v.due()
+	if err != nil {
 		return err
 	}
-	if mayBeStale := v.left.CanSkip && !v.sawAll; mayBeStale || len(v.wanted) > 0 {
+	v.wanted = v.gatherer.admit(slices.DeleteFunc(slices.Clone(due), v.isLoose))
+	if len(v.wanted) > 0 || slices.ContainsFunc(slices.Concat(claimed, v.looseAmong(due)), v.isUnseen) {
 		if err := v.fetchMail(ctx, "", 0); err != nil {
 			return err
 		}
-		if claimed, due, err = v.due(ctx); err != nil {
+		if claimed, due, err = v.due(); err != nil {
 			return err
 		}
 	}
-	if _, err := v.remove(ctx, claimed); err != nil {
+	if err := v.remove(ctx, claimed); err != nil {
 		return err
 	}
-	if !v.sawAll && v.isCrowded(v.left.Parts) {
-		// Another computer may have taken the oldest parts. If so, the others leave room.
-		count := sort.Search(len(v.left.Parts), func(i int) bool { return !v.isCrowded(v.left.Parts[i:]) })
-		if removed, err := v.take(ctx, v.left.Parts[:count]); err != nil || (removed == 0 && !v.isCrowded(v.left.Parts)) {
-			return err
-		}
-	}
-	_, err = v.take(ctx, due)
-	return err
+	return v.take(ctx, due)
+}
+
+func (v *visit) looseAmong(parts []inbox.LeftPart) []inbox.LeftPart {
+	return slices.DeleteFunc(slices.Clone(parts), func(p inbox.LeftPart) bool { return !v.isLoose(p) })
 }
 
 // due returns the parts that letters have claimed, and the others that must not wait for their letter.
-func (v *visit) due(ctx context.Context) (claimed, due []inbox.LeftPart, err error) {
+func (v *visit) due() (claimed, due []inbox.LeftPart, err error) {
 	isClaimed, err := v.inbox.Claimed()
 	if err != nil {
 		return nil, nil, err
@@ -115,9 +106,6 @@ func (v *visit) due(ctx context.Context) (claimed, due []inbox.LeftPart, err err
 		} else {
 			waiting = append(waiting, p)
 		}
-	}
-	if len(waiting) > 0 && v.left.Room == 0 {
-		v.left.Room = v.offeredRoom(ctx)
 	}
 	isCrowded, refusal := v.isCrowded(waiting), v.gatherer.lastRefusal(v.relay)
 	for _, p := range waiting {
@@ -131,59 +119,46 @@ func (v *visit) due(ctx context.Context) (claimed, due []inbox.LeftPart, err err
 
 func isOverdue(p inbox.LeftPart) bool { return time.Since(p.Fetched).Abs() > uploadTime }
 
-// isCrowded reports whether parts fill half of one sender's share. A reader cannot tell senders apart.
+// isCrowded reports whether parts fill the list, or half of one sender's share. A reader cannot tell senders apart.
 func (v *visit) isCrowded(parts []inbox.LeftPart) bool {
 	var bytes int64
 	for _, p := range parts {
 		bytes += max(p.Bytes, minPartBytes)
 	}
-	return v.left.Room > 0 && bytes > 0 && 2*bytes >= v.left.Room
-}
-
-// offeredRoom returns one sender's share at a relay that does not name it in a fetch, or 0 if the relay is down. It returns
-// one byte if no part may stay: without an offer, and if a wallet's mail keeps a cursor from passing the parts.
-func (v *visit) offeredRoom(ctx context.Context) int64 {
-	if v.unsorted != nil {
-		return 1
-	}
-	offer, err := v.OwnOffer(ctx, v.relay, v.owner.DID())
-	switch {
-	case err != nil && !errors.Is(err, transport.ErrNoOffer):
-		return 0
-	case offer.Room == nil:
-		return 1
-	}
-	return int64(min(max(*offer.Room, 1), 1<<60))
+	return 2*bytes >= v.room || len(parts) >= maxLeft
 }
 
 // take is like remove for those of the parts that are loose.
-func (v *visit) take(ctx context.Context, parts []inbox.LeftPart) (removed int, err error) {
-	err = v.withInbox(func() (err error) {
-		parts, err = v.inbox.Take(parts)
+func (v *visit) take(ctx context.Context, parts []inbox.LeftPart) error {
+	if len(parts) == 0 {
+		return nil
+	}
+	err := v.withInbox(func() (err error) {
+		parts, err = v.inbox.Take(slices.DeleteFunc(slices.Clone(parts), v.isUnseen))
 		return err
 	})
 	switch {
 	case durable.IsFull(err): // a full disk takes no more parts
-		return 0, nil
+		return nil
 	case err != nil:
-		return 0, err
+		return err
 	}
 	return v.remove(ctx, parts)
 }
 
-// remove removes parts from the relay and from the list. It returns how many the relay had.
-func (v *visit) remove(ctx context.Context, parts []inbox.LeftPart) (removed int, err error) {
+// remove removes parts that the last pass has seen from the relay, and from the list.
+func (v *visit) remove(ctx context.Context, parts []inbox.LeftPart) error {
 	if len(parts) == 0 {
-		return 0, nil
+		return nil
 	}
 	var ids []string
 	isGone := map[string]bool{}
 	for _, p := range parts {
 		ids, isGone[p.RelayID] = append(ids, p.RelayID), true
 	}
-	if removed, err = v.relay.Remove(ctx, v.owner, ids); err != nil {
-		return 0, fmt.Errorf("acknowledging %d parts that are kept: %w", len(ids), err)
+	if _, err := v.relay.Remove(ctx, v.owner, ids); err != nil {
+		return fmt.Errorf("acknowledging %d parts that are kept: %w", len(ids), err)
 	}
 	v.left.Parts = slices.DeleteFunc(v.left.Parts, func(p inbox.LeftPart) bool { return isGone[p.RelayID] })
-	return removed, nil
+	return nil
 }

@@ -2,9 +2,6 @@ package receiving
 
 import (
 	"context"
-	"errors"
-	"net/http"
-	"reflect"
 	"slices"
 	"time"
 
@@ -18,6 +15,8 @@ const (
 	maxLeft = 10_000
 	// maxPasses limits the passes that repeat a failed one.
 	maxPasses = 4
+	// takeTimeout is how long the removal of parts may take after a fetch has failed.
+	takeTimeout = 10 * time.Second
 )
 
 // visit is one fetch from a mailbox. It saves parts, and leaves them at the relay until their letter has come, so that the
@@ -30,7 +29,7 @@ type visit struct {
 
 	places     map[string]int    // the index in left.Parts of each of the relay's ids
 	seen       map[string]bool   // the relay's ids of the parts in the last pass
-	sawAll     bool              // the last pass has covered the whole mailbox
+	room       int64             // one sender's share in bytes, or 0 if the relay cannot skip, and no part may stay
 	isMistaken bool              // the last pass has skipped a message that is not the saved one
 	isFull     bool              // the disk has no room for further parts
 	lacking    map[string]string // for the parts that the inbox lacks, the id of the letter that links to each
@@ -43,14 +42,21 @@ func (v *visit) run(ctx context.Context, mailbox, after string, wait time.Durati
 	v.left = before
 	v.left.Parts = slices.Clone(before.Parts)
 	err := v.fetchMail(ctx, after, wait)
-	if err == nil && len(v.left.Parts) > 0 {
+	switch {
+	case len(v.left.Parts) == 0:
+	case err == nil:
 		err = v.settle(ctx)
+	case v.room == 0 && !v.keepsAll():
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), takeTimeout)
+		defer cancel()
+		v.take(ctx, v.left.Parts) // a failure only repeats downloads
 	}
-	if err == nil && wait == 0 && !reflect.DeepEqual(before.Parts, v.left.Parts) { // --follow takes the parts before they expire
+	if slices.Equal(before.Parts, v.left.Parts) {
+		return err
+	}
+	v.withInboxFolder(func() error { return v.inbox.KeepLeft(mailbox, v.left) }) // a failure only repeats downloads
+	if err == nil && wait == 0 {                                                 // --follow takes the parts before they expire
 		v.markRead(ctx)
-	}
-	if len(before.Parts)+len(v.left.Parts) > 0 && !reflect.DeepEqual(before, v.left) {
-		v.withInboxFolder(func() error { return v.inbox.KeepLeft(mailbox, v.left) }) // a failure only repeats downloads
 	}
 	return err
 }
@@ -64,7 +70,7 @@ func (v *visit) markRead(ctx context.Context) {
 		}
 		saved = append(saved, p.RelayID)
 	}
-	if len(saved) == 0 || !v.left.CanSkip || v.keepsAll() || isOfWallet(v.owner) {
+	if len(saved) == 0 || v.room == 0 || v.keepsAll() || isOfWallet(v.owner) {
 		return
 	}
 	after := ""
@@ -77,19 +83,12 @@ func (v *visit) markRead(ctx context.Context) {
 // fetchMail makes a pass, and lets the letters claim. It repeats a pass that has failed because of parts.
 func (v *visit) fetchMail(ctx context.Context, after string, wait time.Duration) (err error) {
 	for range maxPasses {
-		hadCursor := after == "" && v.left.After != ""
 		err = v.pass(ctx, after, wait)
 		after, wait, v.wanted = "", 0, nil
 		hasFreed := v.review(ctx, durable.IsFull(err))
-		refused, _ := errors.AsType[*client.Error](err)
+		hasPartsInTheWay := hasFreed || (!v.isFull && len(v.left.Parts) > 0)
 		switch {
-		case hadCursor && refused != nil && refused.Status == http.StatusBadRequest: // the relay has a new store
-			v.left = inbox.Left{}
-		case durable.IsFull(err) && hasFreed:
-			v.isFull = true
-		case durable.IsFull(err) && hadCursor && slices.ContainsFunc(v.left.Parts, v.isLoose):
-			v.isFull, v.left.After = true, "" // only a download shows which parts this relay still has
-		case durable.IsFull(err) && !v.isFull && len(v.left.Parts) > 0:
+		case durable.IsFull(err) && hasPartsInTheWay:
 			v.isFull = true
 		case !v.isMistaken:
 			return err
@@ -101,33 +100,20 @@ func (v *visit) fetchMail(ctx context.Context, after string, wait time.Duration)
 // pass fetches the messages after a cursor. Without one, it fetches all but the parts that were left.
 func (v *visit) pass(ctx context.Context, after string, wait time.Duration) error {
 	var saved []string
-	v.places, v.seen, v.isMistaken = map[string]int{}, map[string]bool{}, false
+	v.places, v.seen, v.room, v.isMistaken = map[string]int{}, map[string]bool{}, 0, false
 	for i, p := range v.left.Parts {
 		v.places[p.RelayID] = i
 		if after == "" && !v.wanted[p.ID] {
 			saved = append(saved, p.RelayID)
 		}
 	}
-	if after == "" && len(v.wanted) == 0 {
-		after = v.left.After
-	}
-	canSkip := false
-	relay := v.relay.WithSaved(saved, func(room int64) { canSkip, v.left.Room = true, room })
+	relay := v.relay.WithSaved(saved, func(room int64) { v.room = room })
 	v.sorter.begin(after)
 	err := v.fetchAnswers(ctx, *relay, v.sorter, wait)
-	v.sawAll = err == nil && after == ""
+	sawAll := err == nil && after == ""
 	v.left.Parts = slices.DeleteFunc(v.left.Parts, func(p inbox.LeftPart) bool {
-		return p.ID == "" || (v.sawAll && !v.seen[p.RelayID]) // another computer has taken it
+		return p.ID == "" || (sawAll && !v.seen[p.RelayID]) // another computer has taken it
 	})
-	if canSkip || err == nil {
-		v.left.CanSkip = canSkip
-	}
-	switch passed := v.sorter.passed(err); {
-	case v.left.CanSkip || len(v.left.Parts) == 0:
-		v.left.After = ""
-	case passed != "":
-		v.left.After = passed
-	}
 	return err
 }
 
@@ -172,6 +158,9 @@ func (v *visit) forget(m client.Message) {
 		v.left.Parts[i].ID = ""
 	}
 }
+
+// isUnseen reports whether the last pass has not shown that a part is at the relay. Its id may then be another message's.
+func (v *visit) isUnseen(p inbox.LeftPart) bool { return !v.seen[p.RelayID] }
 
 func (v *visit) isLoose(p inbox.LeftPart) bool { return v.inbox.IsLoose(p.ID) }
 

@@ -55,37 +55,43 @@ func (r *flakyRelay) want(t *testing.T, served, stored int) {
 	})
 }
 
-// atEachRelay runs a test at a relay that can skip, and at one that cannot. So many small parts fill half a share there.
+// readerAtRelay returns a reader with a relay, at which so many small parts fill half a share.
+func readerAtRelay(t *testing.T, half int) (*reader, *flakyRelay) {
+	r, relay := newReader(t), newFlakyRelay(t)
+	relay.change(func() { relay.room = 2 * half * minPartBytes })
+	r.useRelays(relay.url)
+	return r, relay
+}
+
+// atEachRelay runs a test at a relay that can skip, and at one that cannot.
 func atEachRelay(t *testing.T, half int, test func(*testing.T, *reader, *flakyRelay)) {
 	for name, isOld := range map[string]bool{"today's relay": false, "an older relay": true} {
 		t.Run(name, func(t *testing.T) {
-			r, relay := newReader(t), newFlakyRelay(t)
-			relay.change(func() { relay.isOld, relay.room = isOld, 2*half*minPartBytes })
-			r.useRelays(relay.url)
+			r, relay := readerAtRelay(t, half)
+			relay.change(func() { relay.isOld = isOld })
 			test(t, r, relay)
 		})
 	}
 }
 
 func TestTheComputerThatGetsTheLetterGetsAllParts(t *testing.T) {
-	atEachRelay(t, 4, func(t *testing.T, desktop *reader, relay *flakyRelay) {
-		laptop := desktop.twin()
-		parts, file := desktop.upload()
-		relay.deposit(desktop.text("before"), parts[0], desktop.text("between"), parts[1])
-		desktop.wantFetched(t, "", "#1 #2")
-		relay.deposit(desktop.text("after"))
-		desktop.wantFetched(t, "", "#3")
-		desktop.wantFetched(t, "", "")
-		relay.want(t, 5, 2)
-		relay.deposit(parts[2], desktop.letterWith(file))
-		laptop.wantFetched(t, "", "#1 "+scan)
-		relay.want(t, 4, 0)
+	desktop, relay := readerAtRelay(t, 4)
+	laptop := desktop.twin()
+	parts, file := desktop.upload()
+	relay.deposit(desktop.text("before"), parts[0], desktop.text("between"), parts[1])
+	desktop.wantFetched(t, "", "#1 #2")
+	relay.deposit(desktop.text("after"))
+	desktop.wantFetched(t, "", "#3")
+	desktop.wantFetched(t, "", "")
+	relay.want(t, 5, 2)
+	relay.deposit(parts[2], desktop.letterWith(file))
+	laptop.wantFetched(t, "", "#1 "+scan)
+	relay.want(t, 4, 0)
 
-		next, _ := desktop.upload() // the parts that the laptop has taken fill no share
-		relay.deposit(next...)
-		desktop.wantFetched(t, "", "")
-		relay.want(t, 3, 3)
-	})
+	next, _ := desktop.upload() // the parts that the laptop has taken fill no share
+	relay.deposit(next...)
+	desktop.wantFetched(t, "", "")
+	relay.want(t, 3, 3)
 }
 
 func TestPartsLeaveTheRelayIfTheyAreInTheWayOrADayOld(t *testing.T) {
@@ -95,20 +101,19 @@ func TestPartsLeaveTheRelayIfTheyAreInTheWayOrADayOld(t *testing.T) {
 		"a day":        func(r *reader, relay *flakyRelay) { r.ageLeft(relay, 25*time.Hour) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			atEachRelay(t, 4, func(t *testing.T, r *reader, relay *flakyRelay) {
-				parts, file := r.upload()
-				relay.change(func() { relay.refused = time.Unix(1e9, 0) }) // before the parts
-				relay.deposit(parts...)
-				r.wantFetched(t, "", "")
-				relay.want(t, 3, 3)
-				change(r, relay)
-				added := len(relay.state().mail) - 3
-				r.wantFetched(t, "", "")
-				relay.want(t, added, 0)
-				relay.deposit(r.letterWith(file))
-				r.wantFetched(t, "", "#1 "+scan)
-				r.wantNames(t, "left/*", 0)
-			})
+			r, relay := readerAtRelay(t, 4)
+			parts, file := r.upload()
+			relay.change(func() { relay.refused = time.Unix(1e9, 0) }) // before the parts
+			relay.deposit(parts...)
+			r.wantFetched(t, "", "")
+			relay.want(t, 3, 3)
+			change(r, relay)
+			added := len(relay.state().mail) - 3
+			r.wantFetched(t, "", "")
+			relay.want(t, added, 0)
+			relay.deposit(r.letterWith(file))
+			r.wantFetched(t, "", "#1 "+scan)
+			r.wantNames(t, "left/*", 0)
 		})
 	}
 }
@@ -139,12 +144,15 @@ func TestLeftPartsAreNoMailThatWaitsForAnOldAddress(t *testing.T) {
 	})
 }
 
-func TestAnOlderRelayWithoutAFormKeepsNoPart(t *testing.T) {
-	r, relay := newReader(t), newFlakyRelay(t)
-	relay.change(func() { relay.isOld = true })
+func TestARelayThatCannotSkipKeepsNoPartEvenAfterACut(t *testing.T) {
+	r, relay := readerAtRelay(t, 100)
+	relay.change(func() { relay.isOld, relay.fault = true, fault{Cuts: true, CutAfter: 2} })
 	parts, _ := r.upload()
-	relay.deposit(parts[0])
-	r.wantFetched(t, "--relay "+relay.url, "")
+	relay.deposit(parts...)
+	wallettest.Printed(t, func() error { r.command(t, "").print(t.Context()); return nil })
+	relay.want(t, 2, 1)
+	relay.change(func() { relay.fault = fault{} })
+	r.wantFetched(t, "", "")
 	relay.want(t, 1, 0)
 }
 
@@ -162,16 +170,15 @@ func TestALetterFromOneRelayEmptiesAnother(t *testing.T) {
 }
 
 func TestMailUnderTheIDOfALeftPartIsNotMissed(t *testing.T) {
-	r, relay := newReader(t), newFlakyRelay(t)
-	relay.change(func() { relay.room = 1 << 20 })
-	r.useRelays(relay.url)
-	parts, file := r.upload()
-	relay.deposit(parts...)
-	r.wantFetched(t, "", "")
-	relay.change(func() { relay.mail, relay.lastID = nil, 0 }) // a snapshot of its disk is put back
-	relay.deposit(r.text("one"), r.letterWith(file))
-	r.wantFetched(t, "", "#1 #2 "+scan)
-	relay.want(t, 5, 0)
+	atEachRelay(t, 100, func(t *testing.T, r *reader, relay *flakyRelay) {
+		parts, file := r.upload()
+		relay.deposit(parts...)
+		r.wantFetched(t, "", "")
+		relay.change(func() { relay.mail, relay.lastID = nil, 0 }) // a snapshot of its disk is put back
+		relay.deposit(r.text("one"), r.text("two"), r.text("three"), r.letterWith(file))
+		r.wantFetched(t, "", "#1 #2 #3 #4 "+scan)
+		relay.want(t, 7, 0)
+	})
 }
 
 func TestARelayWithANewStoreIsReadFromItsStart(t *testing.T) {
