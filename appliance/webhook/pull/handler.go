@@ -54,8 +54,7 @@ type Delivery struct {
 	// Stderr gets what a program writes to its standard error, unless it is nil. The log keeps the end of it. It is safe for
 	// concurrent use.
 	Stderr io.Writer
-	// Stdout is like Stderr for its standard output. The log omits it if the delivery is accepted in time for the sender to
-	// get the response.
+	// Stdout is like Stderr for its standard output.
 	Stdout io.Writer
 }
 
@@ -90,6 +89,11 @@ func (p *Pull) callTarget(ctx context.Context, to string, d Delivery, e journal.
 	stdout, stderr, began := &tail{}, &tail{}, time.Now()
 	d.Stdout, d.Stderr = stdout, stderr
 	r.answer, r.err = p.callHandler(ctx, handler, d)
+	if isScript {
+		r.forSender, r.keptBack = scriptAnswer(d.Hook, d.Request, r.answer)
+	} else {
+		r.forSender = new(r.answer)
+	}
 	r.took, r.stdout, r.stderr = time.Since(began), stdout.String(), stderr.String()
 	if isScript && errors.Is(r.err, errStopped) {
 		r.err = errCutShort

@@ -47,6 +47,7 @@ var options = sync.OnceValue(func() []option {
 		{"max-age", 2, dropped, single(func(h *Hook) *time.Duration { return &h.MaxAge }, parseDuration, durationText)},
 		{"order", 1, noSpaces, singleText(func(h *Hook) *string { return &h.Order }, parseOrder)},
 		{"repeats", 3, noSpaces, singleText(func(h *Hook) *string { return &h.Repeats }, parseRepeats)},
+		{"answer", 4, noSpaces, singleText(func(h *Hook) *string { return &h.Answer }, parseAnswer)},
 		{"timeout", 1, dropped, single(func(h *Hook) *time.Duration { return &h.Timeout }, parseDuration, durationText)},
 		{"dir", 2, quoted, singleText(func(h *Hook) *string { return &h.Dir }, parseFolder)},
 		{"env", 2, quoted, repeated(func(h *Hook) *[]string { return &h.Env }, addVariable)},
@@ -94,7 +95,8 @@ func (h *Hook) Unset(option string) error {
 }
 
 // Version returns the version of the hooks file that the options of the hook need. Release 6 reads version 0,
-// release 7 version 1, and release 10 version 2. A running pull that cannot read the file goes on with its former hooks.
+// release 7 version 1, release 10 version 2, and release 12 version 3.
+// A running pull that cannot read the file goes on with its former hooks.
 func (h Hook) Version() (version int) {
 	sender, _ := signature.Of(h.Verify) // the zero Sender needs none
 	version = sender.HooksVersion

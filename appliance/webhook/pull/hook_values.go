@@ -160,6 +160,16 @@ func parseRepeats(text string) (string, error) {
 	return withhold, nil
 }
 
+// passOutput is the only value of Hook.Answer.
+const passOutput = "output"
+
+func parseAnswer(text string) (string, error) {
+	if spelling.Word(text) != passOutput {
+		return "", errors.New("want output; without this option, what a script prints stays in the log")
+	}
+	return passOutput, nil
+}
+
 func parseDuration(text string) (time.Duration, error) {
 	d, err := spelling.Duration(text, 0)
 	if err != nil {

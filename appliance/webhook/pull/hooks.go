@@ -54,6 +54,9 @@ type Hook struct {
 	// Repeats is "withhold" if requests with equal method, path, query and body are one event, unless the body is empty.
 	// With "", only the sender's id or signature proves a resend.
 	Repeats string
+	// Answer is "output" if a waiting sender gets the standard output of a script. With "", the output stays in the log, unless
+	// it only repeats the value of a challenge.
+	Answer string
 	// Timeout is how long a program may take for one request. 0 means the timeout of its Handler.
 	Timeout time.Duration
 	// Dir is the full path of the working folder of scripts. Empty means the working folder of this process.

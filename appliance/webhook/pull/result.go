@@ -23,6 +23,8 @@ const maxKeptAnswerBytes = 200
 // result is what came of a call to a handler.
 type result struct {
 	answer         webhook.Response
+	forSender      *webhook.Response // what a waiting sender may get of answer; nil means the relay's plain 200
+	keptBack       bool              // the standard output of a script is not for the sender
 	err            error
 	took           time.Duration
 	stdout, stderr string
@@ -52,10 +54,9 @@ func (p *Pull) settle(ctx context.Context, q *targetQueue, d *pending, r result)
 		t.Error = redirectText(r.answer)
 	}
 	t.State, t.Answer, t.Stdout = p.stateAfter(r), "", r.stdout
+	t.KeptBack = r.keptBack && r.stdout != ""
 	if t.State != journal.Accepted {
 		t.Answer = string(r.answer.Body[:min(len(r.answer.Body), maxKeptAnswerBytes)])
-	} else if d.answers(q.to) && time.Now().Before(d.answerBy) {
-		t.Stdout = "" // the sender gets it
 	}
 	if dropped != nil && t.State != journal.Accepted {
 		t.State = journal.Dropped
@@ -83,9 +84,10 @@ func (p *Pull) saveResult(ctx context.Context, q *targetQueue, d *pending, r res
 	}
 	var answer *webhook.Response
 	if t.State == journal.Accepted || t.State == journal.Refused {
-		r.answer.Headers = hookheader.OfAnswer(r.answer.Status, r.answer.Headers)
-		answer = &r.answer
-		if d.entry.Challenge && answers && time.Now().Before(d.answerBy) {
+		if answer = r.forSender; answer != nil {
+			answer.Headers = hookheader.OfAnswer(answer.Status, answer.Headers)
+		}
+		if d.entry.Challenge && answers && !t.KeptBack && time.Now().Before(d.answerBy) {
 			d.entry.Answered = true
 		}
 	}

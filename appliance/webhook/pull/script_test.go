@@ -7,7 +7,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -92,35 +91,6 @@ func TestAWebServerIsRunningWithoutASavedStart(t *testing.T) {
 	}
 	if got, want := h.entry(1).Targets[0], (journal.Target{State: journal.Waiting}); got != want {
 		t.Errorf("after a kill, the log has %+v, want %+v", got, want)
-	}
-}
-
-func TestTheEndOfStandardOutputIsKeptUnlessTheSenderGetsIt(t *testing.T) {
-	end := strings.Repeat("e", 4096)
-	for name, tt := range map[string]struct {
-		options string
-		live    bool
-		status  int
-		want    string
-	}{
-		"in time":            {"", true, 200, ""},
-		"a failure":          {"", true, 500, end},
-		"no sender waits":    {"", false, 200, end},
-		"after the deadline": {"deadline=1ms", true, 200, end},
-	} {
-		h := newSite(t, tt.options)
-		h.handler.answer = func(d pull.Delivery) (webhook.Response, error) {
-			time.Sleep(2 * time.Millisecond)
-			io.WriteString(d.Stdout, "start"+end)
-			return webhook.Response{Status: tt.status}, nil
-		}
-		d := h.seal("v1", h.now, gitHubEvent("v1", "push", "main"))
-		d.Live = tt.live
-		h.relay.add(d)
-		h.mustPullOnce()
-		if got := h.entry(1).Targets[0].Stdout; got != tt.want {
-			t.Errorf("%s: the log has %d bytes, %.10q; want %d", name, len(got), got, len(tt.want))
-		}
 	}
 }
 

@@ -2,6 +2,7 @@ package signature
 
 import (
 	"bytes"
+	"cmp"
 	"net/http"
 	"net/url"
 	"slices"
@@ -91,6 +92,16 @@ func (s Sender) IsChallenge(r webhook.Request) bool {
 		return true
 	}
 	return isSlackChallenge(r) || hasField(r, "event", "endpoint.url_validation") // Zoom
+}
+
+// ChallengeValue returns the value that the sender of a challenge wants back, or "". X and Zoom want a signature instead.
+func ChallengeValue(r webhook.Request) string {
+	if !(Sender{}).IsChallenge(r) {
+		return ""
+	}
+	query, _ := url.ParseQuery(r.Query()) // it has the parameters that are well formed
+	inBody, _ := eventfilter.DocumentOf(r.Body).Find([]string{"challenge"})
+	return cmp.Or(inBody, query.Get("hub.challenge"), query.Get("challenge"), query.Get("validationToken"))
 }
 
 func isSlackChallenge(r webhook.Request) bool { return hasField(r, "type", "url_verification") }

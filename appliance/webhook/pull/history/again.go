@@ -141,7 +141,7 @@ func (r *replay) requeued(e *journal.Entry, t journal.Target) journal.Target {
 	}
 	if mayExpire && (t.Failed() || isFailing(t)) {
 		next.Failure = cmp.Or(t.Error, fmt.Sprint("status ", t.Status))
-		next.Stdout, next.Stderr = t.Stdout, t.Stderr
+		next.Stdout, next.Stderr, next.KeptBack = t.Stdout, t.Stderr, t.KeptBack
 	}
 	return next
 }

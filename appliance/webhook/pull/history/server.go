@@ -22,7 +22,7 @@ const (
 	dropPath    = "/drop"    // ends the tries of deliveries, and sends their numbers
 	reloadPath  = "/reload"  // has the hooks read and registered
 
-	hooksVersion = 3 // the highest pull.Hook.Version
+	hooksVersion = 4 // the highest pull.Hook.Version
 
 	maxQuestion  = 1 << 20 // bytes
 	maxFollowers = 8       // followers may take only some of the connections that operator.Serve allows

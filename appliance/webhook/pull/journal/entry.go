@@ -104,8 +104,10 @@ type Target struct {
 	Superseded int `json:"superseded,omitempty"`
 	// Stderr is the end of what the program wrote to its standard error in the last try.
 	Stderr string `json:"stderr,omitempty"`
-	// Stdout is the same for its standard output, unless the delivery was accepted in time for the sender to get that output.
+	// Stdout is the same for its standard output.
 	Stdout string `json:"stdout,omitempty"`
+	// KeptBack means that Stdout is the output of a script whose hook did not pass it on to senders.
+	KeptBack bool `json:"keptBack,omitempty"`
 	// Running is when the current try began, as set by Journal.SetRunning. It is not saved.
 	Running time.Time `json:"running,omitzero"`
 	// Started is saved before a script runs, and cleared with its result. If it is still set when the journal is reopened, the
@@ -129,7 +131,7 @@ func (t Target) Failed() bool { return t.State == Refused || t.State == SetAside
 func (t Target) killed() Target {
 	t.Tries, t.CutShort, t.Marked = t.Tries+1, t.CutShort+1, true
 	t.LastTry, t.Started, t.NextTry = t.Started, time.Time{}, time.Time{}
-	t.Status, t.Took, t.Answer, t.Stdout, t.Stderr = 0, 0, "", "", ""
+	t.Status, t.Took, t.Answer, t.Stdout, t.Stderr, t.KeptBack = 0, 0, "", "", "", false
 	t.Error = "the run was cut short: pull was killed, or the computer went down"
 	return t
 }

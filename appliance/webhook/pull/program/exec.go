@@ -70,7 +70,8 @@ func (e *Exec) CheckStart(h pull.Hook) error {
 }
 
 // Deliver runs the program with the body as its standard input, and the rest of the request in its environment. Its exit
-// code becomes the status of the response, and its standard output the body.
+// code becomes the status of the response, and its standard output the body. A pull.Pull passes that body on to the sender
+// only as pull.Hook.Answer says.
 //
 // When the time is over, or ctx ends, all processes of the program's group get SIGTERM, and five seconds later SIGKILL. If
 // the program exits in time, its background processes keep running. Time in which the computer sleeps does not count. If

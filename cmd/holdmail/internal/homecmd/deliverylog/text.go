@@ -19,8 +19,8 @@ const deliveryRow = "%-15s  %-12s  %s%-6s  %-20s  %-10s  %-12s  %-8s  %-5s  %s"
 
 // Table prints deliveries in columns. Programs rely on the columns of the zero Table.
 type Table struct {
-	Types  bool // adds a column with the type of each event
-	MadeUp bool // names the delivery that makes up for a failure
+	Types   bool // adds a column with the type of each event
+	Remarks bool // names the delivery that makes up for a failure, and marks output that was kept back
 }
 
 func (table Table) typeColumn(text string) string {
@@ -59,8 +59,11 @@ func (table Table) targetRow(e journal.Entry, t journal.Target) string {
 	} else {
 		last += "  running since " + t.Running.Local().Format(time.Stamp)
 	}
-	if table.MadeUp && t.MadeUpBy != 0 {
+	if table.Remarks && t.MadeUpBy != 0 {
 		last += fmt.Sprintf("  (id %d makes up for it)", t.MadeUpBy)
+	}
+	if table.Remarks && t.KeptBack && t.State == journal.Accepted {
+		last += "  (output kept back)"
 	}
 	if t.Superseded > 0 {
 		last += fmt.Sprintf("  (in the place of %d older)", t.Superseded)
@@ -145,16 +148,20 @@ type loggedTarget struct {
 	NextTry      time.Time     `json:"nextTry,omitzero"`
 	Stderr       string        `json:"stderr,omitempty"`     // the end of it
 	Superseded   int           `json:"superseded,omitempty"` // counts the older events that this one has replaced
-	Stdout       string        `json:"stdout,omitempty"`     // the end of it, after a failure or if no sender has got it
+	Stdout       string        `json:"stdout,omitempty"`     // the end of it
 	RunningSince time.Time     `json:"runningSince,omitzero"`
 	MadeUpBy     uint64        `json:"madeUpBy,omitempty"` // the id of the delivery that makes up for this failure
+	KeptBack     bool          `json:"keptBack,omitempty"` // the hook did not pass Stdout on to senders
 }
 
 // NewDelivery returns a delivery for encoding as JSON.
 func NewDelivery(e journal.Entry) Delivery {
 	d := Delivery{ID: e.Number, DeliveryID: e.ID, Received: e.Received, Hook: e.Hook, Method: e.Method, Path: e.Path, Bytes: e.Size, Targets: []loggedTarget{}, Type: e.Type}
 	for _, t := range e.Targets {
-		d.Targets = append(d.Targets, loggedTarget{WithoutPassword(t.To), t.State, t.Status, t.Error, t.Answer, t.Took.Milliseconds(), t.Tries, t.NextTry, t.Stderr, t.Superseded, t.Stdout, t.Running, t.MadeUpBy})
+		d.Targets = append(d.Targets, loggedTarget{
+			WithoutPassword(t.To), t.State, t.Status, t.Error, t.Answer, t.Took.Milliseconds(), t.Tries, t.NextTry, t.Stderr, t.Superseded, t.Stdout,
+			t.Running, t.MadeUpBy, t.KeptBack,
+		})
 	}
 	return d
 }

@@ -143,7 +143,7 @@ func (l hookLog) printer(out io.Writer) func(journal.Entry) error {
 		return func(e journal.Entry) error { return lines.Encode(deliverylog.NewDelivery(e)) }
 	}
 	isTerminal := cli.IsTerminal(os.Stdout)
-	table := deliverylog.Table{Types: isTerminal, MadeUp: isTerminal}
+	table := deliverylog.Table{Types: isTerminal, Remarks: isTerminal}
 	_, _ = fmt.Fprint(out, table.Heading()) // the first row fails too
 	return func(e journal.Entry) error {
 		_, err := fmt.Fprint(out, table.Rows(e))
@@ -283,7 +283,7 @@ func (r hookReplay) checkHooksExist(all []journal.Entry) error {
 }
 
 func printTable(all []journal.Entry) {
-	table := deliverylog.Table{MadeUp: cli.IsTerminal(os.Stdout)}
+	table := deliverylog.Table{Remarks: cli.IsTerminal(os.Stdout)}
 	fmt.Print(table.Heading())
 	for _, e := range all {
 		fmt.Print(table.Rows(e))

@@ -34,6 +34,7 @@ type optionFlags struct {
 	MaxAge   string   `placeholder:"2m" help:"Do not pass on an event that is older than this. Use it for commands that must not run late, and not for deploys."`
 	Order    string   `placeholder:"strict|latest" help:"With strict, later events wait for an earlier one that fails. With latest, only the newest of the waiting events runs. By default, later events run while a failed one waits for its next try."`
 	Repeats  string   `placeholder:"withhold" help:"With withhold, requests with equal method, path, query and body are one event, which your program accepts once. Use it if each body has the event's own id, and not for a doorbell."`
+	Answer   string   `placeholder:"output" help:"With output, a sender that waits gets what the script prints, so the script must print no secrets. By default, the sender gets only a status, and the output stays in the log."`
 	Timeout  string   `placeholder:"10m" help:"How long the program may take for one event; the default is the --timeout of holdmail pull, usually 60s."`
 	Deadline string   `placeholder:"3s" help:"How long the relay keeps a sender waiting for your program's answer before it answers 200 itself; at most 9s. The default is 9s, or less for senders that are known to give up sooner."`
 	Paths    string   `placeholder:"PATH,..." help:"Accept only requests that add one of these paths to the hook's URL, such as /webhook/,/webhook-test/, and pass the path on to the program."`
@@ -46,7 +47,7 @@ func (f optionFlags) given() map[string][]string {
 		"to": f.To, "dir": unlessEmpty(f.Dir), "env": f.Env, "verify": unlessEmpty(f.Verify),
 		"on": f.On, "if": f.If, "match": f.Match, "unless": f.Unless,
 		"max-age": unlessEmpty(f.MaxAge), "order": unlessEmpty(f.Order), "repeats": unlessEmpty(f.Repeats), "timeout": unlessEmpty(f.Timeout),
-		"deadline": unlessEmpty(f.Deadline), "paths": unlessEmpty(f.Paths), "ready": unlessEmpty(f.Ready),
+		"answer": unlessEmpty(f.Answer), "deadline": unlessEmpty(f.Deadline), "paths": unlessEmpty(f.Paths), "ready": unlessEmpty(f.Ready),
 	}
 	maps.DeleteFunc(all, func(_ string, values []string) bool { return len(values) == 0 })
 	return all

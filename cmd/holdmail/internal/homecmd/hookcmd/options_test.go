@@ -20,7 +20,7 @@ import (
 func examples(t *testing.T) map[string]string {
 	return map[string]string{
 		"to": "http://one", "verify": "github", "on": "push", "if": "a=1", "order": "latest", "timeout": "10m",
-		"deadline": "3s", "paths": "/a/", "ready": "405", "repeats": "withhold",
+		"deadline": "3s", "paths": "/a/", "ready": "405", "repeats": "withhold", "answer": "output",
 		"dir": t.TempDir(), "env": "A=b, {c} #1", "match": "a=* *", "unless": "a=*[skip ci]*", "max-age": "2m",
 	}
 }

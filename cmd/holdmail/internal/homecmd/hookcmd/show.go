@@ -62,7 +62,7 @@ func (s hookShow) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	table := deliverylog.Table{MadeUp: cli.IsTerminal(os.Stderr)}
+	table := deliverylog.Table{Remarks: cli.IsTerminal(os.Stderr)}
 	fmt.Fprint(os.Stderr, table.Heading(), table.Rows(found.Entry), outputText(found.Entry))
 	_, err = fmt.Println(curl(r, d.Request.Body))
 	return err
@@ -88,7 +88,16 @@ func printBody(body []byte) error {
 func outputText(e journal.Entry) (text string) {
 	for _, t := range e.Targets {
 		name := cmp.Or(deliverylog.WithoutPassword(t.To), "the program")
-		text += streamText("standard output of "+name, t.Stdout) + streamText("standard error of "+name, t.Stderr)
+		text += stdoutText("standard output of "+name, t) + streamText("standard error of "+name, t.Stderr)
+	}
+	return text
+}
+
+// stdoutText is streamText for the standard output of a target. It says if the output was kept back.
+func stdoutText(heading string, t journal.Target) string {
+	text := streamText(heading, t.Stdout)
+	if text != "" && t.KeptBack {
+		text += "this output was kept back from the sender; only a hook with --answer output passes it on\n"
 	}
 	return text
 }

@@ -85,6 +85,7 @@ type result struct {
 	Error        string    `json:"error,omitempty"` // or the reason why it was not handed over
 	Answer       string    `json:"answer,omitempty"`
 	Stdout       string    `json:"stdout,omitempty"`
+	KeptBack     bool      `json:"keptBack,omitempty"`
 	Stderr       string    `json:"stderr,omitempty"`
 	Superseded   int       `json:"superseded,omitempty"`
 	Milliseconds int64     `json:"milliseconds"`
@@ -141,7 +142,7 @@ func resultOf(t journal.Target, m mask) result {
 	}
 	r := result{
 		outcome: outcomeOf(t), To: m.show(t.To), Answer: output(t.Answer), Stdout: output(t.Stdout), Stderr: output(t.Stderr), Superseded: t.Superseded,
-		Milliseconds: t.Took.Milliseconds(), LastTry: t.LastTry,
+		Milliseconds: t.Took.Milliseconds(), LastTry: t.LastTry, KeptBack: t.KeptBack,
 	}
 	if t.To == "" {
 		r.To = "the usual target of pull"

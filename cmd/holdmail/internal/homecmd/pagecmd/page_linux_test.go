@@ -117,11 +117,12 @@ func TestTheKeyboardOpensFiltersReadsAndReplaysAndMarkupStaysText(t *testing.T) 
 func TestBothStreamsOpenAtTheirEnd(t *testing.T) {
 	c := newComputer(t)
 	long := strings.Repeat("line\n", 200)
-	c.save(sent{hook: "site", target: journal.Target{State: journal.SetAside, Tries: 1, Stdout: long + markup("stdout"), Stderr: long}})
+	c.save(sent{hook: "site", target: journal.Target{State: journal.SetAside, Tries: 1, Stdout: long + markup("stdout"), KeptBack: true, Stderr: long}})
 	b, _ := inBrowser(c)
 	b.sees("#rows .state", "set aside")
 	b.click("#row-1")
 	b.sees("#results", markup("stdout"))
+	b.sees("#results", "kept back from the sender")
 	if got := b.eval("Array.from(document.querySelectorAll('.stream'), (s) => s.scrollTop > 0 && s.scrollHeight - s.scrollTop - s.clientHeight < 2).join()"); got != "true,true" {
 		t.Errorf("the streams are at their end: %s", got)
 	}

@@ -397,7 +397,7 @@ func (c Pull) show(ctx context.Context, p *pull.Pull, computer home.Computer, re
 
 // printResults prints a line for each result. A terminal that is stopped or slow does not delay deliveries.
 func printResults(ctx context.Context, deliveries *history.Log, results iter.Seq2[journal.Entry, error]) {
-	table := deliverylog.Table{Types: true, MadeUp: true}
+	table := deliverylog.Table{Types: true, Remarks: true}
 	fmt.Print(table.Heading())
 	for {
 		for e, err := range results {
