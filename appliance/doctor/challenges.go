@@ -35,10 +35,20 @@ func (f *findings) challenges(ctx context.Context, h HomeComputer) {
 		e := last[hookhash.Text(hook.ID)]
 		isStillOpen := e.Waits() && time.Since(e.Arrived) < pull.MaxDeadline
 		if e.Challenge && !e.Answered && !isStillOpen {
-			f.hint("the sender may not accept the URL without it: have it repeat the challenge while holdmail pull is running and the program is idle",
+			f.hint("the sender may not accept the URL without it: "+adviseOnChallenge(hook, e),
 				"hook %s: the sender of a challenge did not get the program's answer; the last, "+QuotedEvent+"%s", hook.Name, e.Number, e.Received.Local().Format(time.DateTime))
 		}
 	}
+}
+
+// adviseOnChallenge returns what to do about a challenge whose sender did not get the answer.
+func adviseOnChallenge(hook pull.Hook, e journal.Entry) string {
+	const repeat = "have it repeat the challenge while holdmail pull is running and the program is idle"
+	if hook.Answer != "" || !slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return t.KeptBack }) {
+		return repeat
+	}
+	return "the script's output was kept back, because it is not just the challenge's value; if the sender needs more, as X and Zoom do, " +
+		"and the script prints no secrets, run holdmail hook set " + hook.Name + " --answer output; then " + repeat
 }
 
 // samplesOf selects the samples of some hooks.

@@ -3,6 +3,7 @@ package doctor_test
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"fmt"
 	"net"
 	"strings"
 	"testing"
@@ -129,6 +130,17 @@ func TestOnlyTheLastChallengeGetsAHintIfItsAnswerWasMissed(t *testing.T) {
 		}
 		if hint != tt.hint {
 			t.Errorf("answered %v: got a hint: %v, want %v", tt.answered, hint, tt.hint)
+		}
+	}
+}
+
+func TestAChallengeWhoseAnswerWasKeptBackGetsTheOptionAsItsRemedy(t *testing.T) {
+	for options, want := range map[string]bool{"": true, " answer=output": false} {
+		h := homeWith(t, "site site-id"+options)
+		h.addEvent(t, "", "{}", func(e *journal.Entry) { e.Challenge, e.Targets[0].KeptBack = true, true })
+		found := h.check(t)
+		if got := strings.Contains(fmt.Sprint(found), "holdmail hook set site --answer output"); got != want {
+			t.Errorf("with %q, the findings name the option: %v, want %v\n%v", options, got, want, found)
 		}
 	}
 }
