@@ -22,7 +22,7 @@ type PullStatus struct {
 	SearchPath string `json:"path,omitempty"`
 	// Restricted says how to lift the limits that its service puts on scripts. It is empty if there are none.
 	Restricted string `json:"restricted,omitempty"`
-	// Timeout is how long the programs of hooks without a timeout may take. It is 0 up to release 6.
+	// Timeout is how long the programs of hooks without a timeout may take. It is 0 if the owner has not set it.
 	Timeout time.Duration `json:"timeout,omitempty"`
 	// HooksError says why it cannot read the hooks, and so serves those that it had before.
 	HooksError string `json:"hooksError,omitempty"`

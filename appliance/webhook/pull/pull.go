@@ -163,6 +163,18 @@ func (p *Pull) Run(ctx context.Context) error {
 			return cmp.Or(p.failure, p.errOnce)
 		}
 		p.wait(ctx, p.longestWait())
+		p.reportLongRun()
+	}
+}
+
+// statusInterval is how old the status may get while a handler runs.
+const statusInterval = time.Minute
+
+// reportLongRun renews the status while a handler runs. With Once, the polls have ended by then, and doctor takes an old
+// status for a pull that has stopped.
+func (p *Pull) reportLongRun() {
+	if p.Once && p.Relay != nil && p.handling.deliveries > 0 && p.Now().Sub(p.status.Updated) >= statusInterval {
+		p.updateStatus(func(*Status) {})
 	}
 }
 

@@ -6,7 +6,9 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -113,5 +115,22 @@ func TestAScriptThatAsksForARetryAtAStopIsCutShort(t *testing.T) {
 	stop()
 	if got := h.entry(1).Targets[0]; got.CutShort != 1 || !got.Marked {
 		t.Errorf("the log has %+v, want a run that was cut short", got)
+	}
+}
+
+func TestASingleRunKeepsItsStatusFreshWhileAScriptWorks(t *testing.T) {
+	h, started := newSite(t, ""), make(endless)
+	var passed atomic.Int64
+	h.push("v1")
+	_, stop := h.start(func(p *pull.Pull) {
+		p.Once, p.StopTimeout = true, 0
+		p.Now = func() time.Time { return h.now.Add(time.Duration(passed.Load())) }
+		p.Targets = func(string) (pull.Handler, error) { return endlessScript{started}, nil }
+	})
+	defer stop()
+	<-started
+	for _, d := range []time.Duration{25 * time.Minute, 50 * time.Minute} { // the last poll may still renew it once
+		passed.Store(int64(d))
+		eventually(t, "the status is renewed", func() bool { return inspectStatus(h).Updated.Equal(h.now.Add(d)) })
 	}
 }

@@ -48,8 +48,8 @@ type Exec struct {
 }
 
 // NewExec returns a Handler that runs the program at path, without arguments and without a shell. The
-// program may take as long as timeout, unless its hook has another. What it writes to its standard error goes
-// to log, and to the Stderr of the delivery.
+// program may take as long as timeout, unless its hook has another; 0 means DefaultTimeout. What it writes to its
+// standard error goes to log, and to the Stderr of the delivery.
 //
 // On Windows, cmd runs a .bat or .cmd file, and Windows PowerShell a .ps1 file.
 func NewExec(path string, timeout time.Duration, log io.Writer) (*Exec, error) {
@@ -80,7 +80,7 @@ func (e *Exec) CheckStart(h pull.Hook) error {
 // On Windows the processes are killed at once. A batch file gets nothing of the request in its environment, since cmd runs
 // what a variable contains.
 func (e *Exec) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, error) {
-	timeout := cmp.Or(d.Hook.Timeout, e.timeout)
+	timeout := cmp.Or(d.Hook.Timeout, e.timeout, DefaultTimeout(target.OfCommand(e.path), d.Hook))
 	ctx, stop := timelimit.Start(ctx, timeout)
 	defer stop()
 	output := &bytes.Buffer{}

@@ -374,3 +374,10 @@ func TestAnInterpreterIsFoundInThePathOfTheHook(t *testing.T) {
 		t.Errorf("with the PATH: %v; without it: %v", with, without)
 	}
 }
+
+func TestAScriptWithoutATimeoutHasTheDefault(t *testing.T) {
+	e, _ := newExec(t, "sleep 0.1; echo done", 0)
+	if answer, err := e.Deliver(t.Context(), pull.Delivery{}); err != nil || string(answer.Body) != "done\n" {
+		t.Errorf("got %q, %v; want done", answer.Body, err)
+	}
+}

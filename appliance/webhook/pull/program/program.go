@@ -29,6 +29,15 @@ func New(to string, timeout time.Duration, log io.Writer) (pull.Handler, error) 
 	return NewHTTP(to, timeout)
 }
 
+// DefaultTimeout returns how long a target may take for a request of a hook if its owner has set no timeout. A script gets
+// an hour, because it does its work before it ends. A web server gets a minute, and so does a script for events that must not run late.
+func DefaultTimeout(to string, h pull.Hook) time.Duration {
+	if _, isCommand := target.Command(to); isCommand && h.MaxAge == 0 {
+		return time.Hour
+	}
+	return time.Minute
+}
+
 // CollectOrphans reaps the processes that programs leave behind, until stop is called, if this is process 1. They would
 // stay as zombies otherwise. Meanwhile the caller must start no process of its own, whose exit code could get lost.
 func CollectOrphans() (stop func()) {

@@ -35,7 +35,7 @@ type optionFlags struct {
 	Order    string   `placeholder:"strict|latest" help:"With strict, later events wait for an earlier one that fails. With latest, only the newest of the waiting events runs. By default, later events run while a failed one waits for its next try."`
 	Repeats  string   `placeholder:"withhold" help:"With withhold, requests with equal method, path, query and body are one event, which your program accepts once. Use it if each body has the event's own id, and not for a doorbell."`
 	Answer   string   `placeholder:"output" help:"With output, a sender that waits gets what the script prints, so the script must print no secrets. By default, the sender gets only a status, and the output stays in the log."`
-	Timeout  string   `placeholder:"10m" help:"How long the program may take for one event; the default is the --timeout of holdmail pull, usually 60s."`
+	Timeout  string   `placeholder:"10m" help:"How long the program may take for one event; the default is the --timeout of holdmail pull, usually 1h for a script, and 60s for a URL or with --max-age."`
 	Deadline string   `placeholder:"3s" help:"How long the relay keeps a sender waiting for your program's answer before it answers 200 itself; at most 9s. The default is 9s, or less for senders that are known to give up sooner."`
 	Paths    string   `placeholder:"PATH,..." help:"Accept only requests that add one of these paths to the hook's URL, such as /webhook/,/webhook-test/, and pass the path on to the program."`
 	Ready    string   `placeholder:"STATUS|PATH" help:"Wait until the program has started: it must answer a GET with this HTTP status, such as 405, or answer a GET of this path, such as /healthz, with 200."`

@@ -15,12 +15,15 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/doctor"
 	"github.com/holdmail/holdmail/appliance/operator"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/program"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
@@ -67,7 +70,7 @@ func (c hookTest) Run(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("no event was sent, because the log cannot be read: %w", err)
 	}
-	t := trial{log: client, hook: hook, timeout: cmp.Or(hook.Timeout, usualTimeout(computer)), began: time.Now()}
+	t := trial{log: client, hook: hook, timeout: timeoutOf(hook, computer), began: time.Now()}
 	var answer webhook.Response
 	if t.token, answer, err = computer.Relay.TestLike(ctx, computer.Key, hook, c.Type, body, model); err != nil {
 		return err
@@ -165,13 +168,21 @@ func signatureModel(ctx context.Context, log deliverylog.Log, key seal.Key, h pu
 	return webhook.Request{}, nil
 }
 
-// usualTimeout returns the --timeout of the running pull.
-func usualTimeout(computer home.Computer) time.Duration {
+// timeoutOf returns how long the running pull lets the slowest target of a hook take.
+func timeoutOf(h pull.Hook, computer home.Computer) time.Duration {
 	s, err := home.ReadStatus(filepath.Join(computer.State, settings.StatusName))
-	if err != nil || s == nil || s.Timeout == 0 {
-		return time.Minute
+	if err != nil || s == nil {
+		s = &doctor.PullStatus{}
 	}
-	return s.Timeout
+	targets := h.To
+	if len(targets) == 0 {
+		targets = []string{cmp.Or(s.Target, target.OfCommand(""))} // the status names only a URL
+	}
+	var longest time.Duration
+	for _, to := range targets {
+		longest = max(longest, program.DefaultTimeout(to, h))
+	}
+	return cmp.Or(h.Timeout, s.Timeout, longest)
 }
 
 const (

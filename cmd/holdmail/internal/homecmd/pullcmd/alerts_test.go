@@ -8,9 +8,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
-
-	"github.com/holdmail/holdmail/appliance/config"
 )
 
 func TestPullOnceAlertsOnceAndShowsAFailure(t *testing.T) {
@@ -27,7 +24,7 @@ func TestPullOnceAlertsOnceAndShowsAFailure(t *testing.T) {
 	}))
 	defer phone.Close()
 	d := Check{Flags: f, targetFlags: targetFlags{Exec: os.Args[0]}}
-	c := Pull{Flags: f, targetFlags: d.targetFlags, Timeout: config.Duration(time.Minute), LogMax: 1 << 20, LogDays: logAge{days: 7}, LedgerMax: 1 << 20, Once: true, AlertURL: phone.URL + "/secret-topic"}
+	c := Pull{Flags: f, targetFlags: d.targetFlags, LogMax: 1 << 20, LogDays: logAge{days: 7}, LedgerMax: 1 << 20, Once: true, AlertURL: phone.URL + "/secret-topic"}
 	for i, tt := range []struct {
 		broken, dismiss bool
 		want            string

@@ -32,7 +32,7 @@ import (
 type Pull struct {
 	home.Flags
 	targetFlags
-	Timeout   config.Duration `default:"60s" env:"HOLDMAIL_PULL_TIMEOUT" help:"How long a program may take for one request, unless its hook has a --timeout; the default is ${default}."`
+	Timeout   timeLimit       `placeholder:"DURATION" env:"HOLDMAIL_PULL_TIMEOUT" help:"How long a program may take for one request, unless its hook has a --timeout. The default is 1h for a script, and 60s for a URL or a hook with --max-age."`
 	TryFor    config.Duration `default:"1h" env:"HOLDMAIL_PULL_TRY_FOR" help:"How long to retry a delivery while its program fails, or answers with a status such as 404 or 500; the default is ${default}. After that the delivery stays in the log for holdmail hook replay. 0 means no retries."`
 	LogMax    config.Size     `placeholder:"SIZE" default:"256mb" env:"HOLDMAIL_PULL_LOG_MAX" help:"Maximum size of the log of deliveries; the default is ${default}. The oldest deliveries are removed first, except deliveries that wait for a program."`
 	LogDays   logAge          `placeholder:"DAYS" default:"7" env:"HOLDMAIL_PULL_LOG_DAYS" help:"How long a delivery stays in the log, in days or as a duration; the default is ${default}."`
@@ -42,6 +42,17 @@ type Pull struct {
 	Offline   bool            `hidden:"" help:"Only hand over what waits on this computer."`
 
 	only []uint64 // is as in pull.Pull
+}
+
+// timeLimit is the value of --timeout. It is 0 only if the owner has not set it.
+type timeLimit config.Duration
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (l *timeLimit) UnmarshalText(text []byte) error {
+	if err := (*config.Duration)(l).UnmarshalText(text); err != nil || *l > 0 {
+		return err
+	}
+	return errors.New("want a duration above 0, such as 60s")
 }
 
 // logAge is the value of --log-days. An m that may mean months counts as months, so that a service with that setting starts.
@@ -61,8 +72,6 @@ func (c Pull) Validate() error {
 	switch {
 	case c.Relay == "":
 		return c.ErrNoRelay()
-	case c.Timeout <= 0:
-		return errors.New("--timeout: want a duration above 0, such as 60s")
 	case c.LogMax < 1<<20:
 		return errors.New("--log-max: want at least 1048576 bytes")
 	case c.LogDays.ambiguous != nil && c.Typed(settings.LogDaysVariable):

@@ -60,9 +60,9 @@ func hasFolder(path string) bool {
 
 // targets has the handlers for the targets of the hooks. They are created on demand.
 type targets struct {
-	usual    string // for hooks that do not name one; may be empty
-	timeout  time.Duration
-	forOther bool // means that root replays for the user of a stopped service
+	usual    string        // for hooks that do not name one; may be empty
+	timeout  time.Duration // 0 means the default of each target
+	forOther bool          // means that root replays for the user of a stopped service
 	settings settings.Settings
 
 	mu       sync.Mutex              // guards handlers
@@ -99,7 +99,8 @@ func (t *targets) handler(to string) (pull.Handler, error) {
 	if to == "" {
 		return nil, fmt.Errorf("the hook has no to= in its line, and %w", t.settings.ErrUnset("HOLDMAIL_PULL_TO"))
 	}
-	if _, isCommand := target.Command(to); isCommand && t.forOther {
+	_, isCommand := target.Command(to)
+	if isCommand && t.forOther {
 		return nil, fmt.Errorf("root does not run the programs of another user; the service does, after %s", service.RestartCommand())
 	}
 	t.mu.Lock()
@@ -107,7 +108,11 @@ func (t *targets) handler(to string) (pull.Handler, error) {
 	if h, ok := t.handlers[to]; ok {
 		return h, nil
 	}
-	h, err := program.New(to, t.timeout, os.Stderr)
+	timeout := t.timeout
+	if !isCommand { // the default of a script depends on the hook of each delivery
+		timeout = cmp.Or(timeout, program.DefaultTimeout(to, pull.Hook{}))
+	}
+	h, err := program.New(to, timeout, os.Stderr)
 	if err != nil {
 		return nil, err
 	}
