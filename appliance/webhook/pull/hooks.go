@@ -49,7 +49,8 @@ type Hook struct {
 	// MaxAge is the age above which an event is no longer handed over, unless it is replayed by its id. 0 means any age.
 	MaxAge time.Duration
 	// Order holds for each path and target. With "strict", later events wait for an earlier one that fails. With "latest",
-	// only the newest of the events that wait is handed over. With "", later events pass one that fails.
+	// only the newest of the events that wait is handed over. With "", later events pass one that fails, and a script no longer
+	// gets a failed push once it has accepted a later one to the same ref.
 	Order string
 	// Repeats is "withhold" if requests with equal method, path, query and body are one event, unless the body is empty.
 	// With "", only the sender's id or signature proves a resend.

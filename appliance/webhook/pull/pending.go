@@ -23,6 +23,7 @@ type pending struct {
 	changed   bool             // it has changed since it was saved
 	at        map[string]*progress
 	filtered  filterResult
+	push      *push         // nil until Pull.pushOf has read it
 	urgent    bool          // its sender was waiting when it came, as Pull.isUrgent decides
 	excluded  bool          // Pull.Only leaves it out, so it stays as it is
 	fetched   bool          // this run has fetched it

@@ -197,6 +197,7 @@ func (p *Pull) checkSpace() error {
 		p.polls.expired = time.Now()
 		p.polls.readings.add(p.Now())
 		p.forgetSequences()
+		p.forgetPushes()
 	} else if p.Journal.Fits(maxBatch, 0) == nil {
 		return nil
 	}

@@ -25,9 +25,10 @@ type targetQueue struct {
 	scheduled    bool       // it is in Pull.turns
 	down         bool       // the target cannot be reached, and is probed after a backoff
 	probe        backoff
-	failedProbes int    // how often the target was not reached since its last response
-	outage       outage // it lasts as long as failedProbes is above 0
-	problem      string // what is wrong with the target now, or ""
+	failedProbes int        // how often the target was not reached since its last response
+	outage       outage     // it lasts as long as failedProbes is above 0
+	pushes       openPushes // nil until Pull.openPushesOf has read them
+	problem      string     // what is wrong with the target now, or ""
 }
 
 // next returns the index of the oldest delivery that a queue can hand over now, or -1.
@@ -44,6 +45,7 @@ func (p *Pull) next(q *targetQueue) int {
 		case q.isBusyWith(d.orderPath), gathers && !d.filtered.challenge && !d.urgent:
 		case q.order == strict && d.progress(q.to).paused:
 			stopped[line{d.orderPath, d.visit()}] = true
+		case p.yieldsToFix(q, d, q.ready[i+1:]):
 		default:
 			return i
 		}
@@ -208,10 +210,11 @@ func (p *Pull) startHandler(ctx context.Context, q *targetQueue, d *pending) {
 	if d.target(q.to) != nil {
 		p.verifyLate(d)
 		p.expire(d)
+		p.checkPush(q, d)
 		p.releaseResend(d)
 	}
 	t := d.target(q.to)
-	if _, served := p.hooks.served[q.hookHash]; t == nil || !served && !t.Extra { // the hooks have changed, or it is too old
+	if _, served := p.hooks.served[q.hookHash]; t == nil || !served && !t.Extra { // the hooks have changed, or it is too old or outdated
 		d.progress(q.to).queued = false
 		return
 	}

@@ -37,7 +37,7 @@ func (p *Pull) retarget() {
 		}
 	}
 	for _, q := range p.queues {
-		q.order = p.orderOf(q.queueKey)
+		q.order, q.pushes = p.orderOf(q.queueKey), nil
 		slices.SortFunc(q.ready, q.compare)
 		if hook, served := p.hooks.served[q.hookHash]; !served || !slices.Contains(hook.targets(), q.to) {
 			p.setProblem(q, "")
@@ -198,6 +198,7 @@ func (p *Pull) wakeTargets(d *pending) {
 		switch {
 		case q == nil:
 		case t.State == journal.Waiting:
+			q.pushes = nil // a replay can reopen any push
 			p.retryNow(q)
 		case t.State == journal.Dropped && q.problem != "" && !p.hasFailing(q):
 			p.setProblem(q, "")

@@ -98,6 +98,7 @@ func (p *Pull) saveResult(ctx context.Context, q *targetQueue, d *pending, r res
 		q.finish(d)
 		p.schedule(q)
 		p.sendAcknowledgements(ctx) // this comes first, since the sender waits
+		p.notePush(q, d, t.State)
 		p.logResult(q, d, t, r.err)
 		p.reportResult(d)
 	})

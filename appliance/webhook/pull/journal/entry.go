@@ -26,7 +26,7 @@ const (
 	Repeat   State = "repeat"   // it is withheld in favour of another delivery of the same event
 
 	Skipped    State = "skipped"    // it is withheld, because it does not pass the filter of its hook, or is too old for it
-	Superseded State = "superseded" // a newer event has replaced it, since its hook wants only the latest
+	Superseded State = "superseded" // a newer event has replaced it: its hook wants only the latest, or it is an outdated push
 	Dropped    State = "dropped"    // the owner has ended its tries
 )
 

@@ -54,6 +54,17 @@ func (j *Journal) Waiting() iter.Seq2[Entry, error] {
 	return j.list(direction{only: func(h head) bool { return h.waits }})
 }
 
+// OfHook is like Oldest for the deliveries of the hook with a hash.
+func (j *Journal) OfHook(hookHash string) iter.Seq2[Entry, error] {
+	number, s, member := hookNumber(hookHash), search{journal: j}, []byte(`"hookHash":"`+hookHash+`"`)
+	return j.list(direction{
+		only: func(h head) bool { return h.hook == number },
+		has: func(key, record []byte) bool {
+			return len(record) >= headSize && bytes.Contains(s.decrypt(key, record), member)
+		},
+	})
+}
+
 // Troubled is like Oldest for the deliveries that wait or have failed.
 func (j *Journal) Troubled() iter.Seq2[Entry, error] { return j.list(direction{only: head.isTroubled}) }
 
