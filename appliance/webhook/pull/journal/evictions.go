@@ -64,16 +64,20 @@ func (j *Journal) deleteCovered(log boltfile.Tree, lost map[[32]byte][]failure, 
 	}
 }
 
-// covers reports whether e makes up for a failure of its event, or stays to be replayed in its place. A target that only e
-// has counts as the replacement of one that only the failed delivery has.
+// covers reports whether e makes up for a failure of its event, or stays to be replayed in its place.
 func (e *Entry) covers(f failure, isLeaving bool) bool {
 	return slices.ContainsFunc(e.Targets, func(t Target) bool {
-		replaces := !t.Extra && !f.entry.hasTarget(t.To) && !e.hasTarget(f.target.To)
-		isSameTarget := t.To == f.target.To || replaces
 		staysFailed := t.Failed() && !isLeaving
 		keepsEvent := t.makesUpFor(f.target) || t.State == Waiting || staysFailed
-		return isSameTarget && keepsEvent
+		return e.isAt(t, f) && keepsEvent
 	})
+}
+
+// isAt reports whether t, a target of e, is the target of a failure. A target that only e has counts as the replacement of
+// one that only the failed delivery has.
+func (e *Entry) isAt(t Target, f failure) bool {
+	replaces := !t.Extra && !f.entry.hasTarget(t.To) && !e.hasTarget(f.target.To)
+	return t.To == f.target.To || replaces
 }
 
 func (e *Entry) hasTarget(to string) bool {

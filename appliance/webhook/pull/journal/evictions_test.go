@@ -23,12 +23,12 @@ func tried(id string, event byte, states ...journal.State) *journal.Entry {
 	return &e
 }
 
-// pushOut saves a delivery that leaves room only for a few small ones after it.
+// pushOut saves a failure that leaves room only for a few small ones after it. It is no loss itself, because its resend waits.
 func (f *fixture) pushOut(after ...*journal.Entry) {
 	f.Helper()
-	large := tried("large", 0, journal.Accepted)
+	large := tried("large", 9, journal.Refused)
 	large.Sealed = make([]byte, f.limits.LogBytes)
-	check(f, f.Save(start(), append([]*journal.Entry{large}, after...)...))
+	check(f, f.Save(start(), append([]*journal.Entry{large, tried("resend", 9, journal.Waiting)}, after...)...))
 }
 
 func (f *fixture) losses() evicted.Losses { return evicted.Read(filepath.Dir(f.path), start()) }
@@ -51,8 +51,8 @@ func TestAFullLogRecordsOnlyTheOwedFailuresThatItRemoves(t *testing.T) {
 		{"a failure that stays", nil, entries{tried("a", 0, refused)}, false},
 		{"a test", entries{with(tried("a", 0, refused), func(e *journal.Entry) { e.Trial = "token" })}, nil, false},
 		{"a replay to another program", entries{with(tried("a", 0, accepted, refused), func(e *journal.Entry) { e.Targets[1].Extra = true })}, nil, false},
-		{"an accepted resend leaves too", entries{tried("a", 1, refused), tried("b", 1, accepted)}, nil, false},
-		{"an accepted resend stays", entries{tried("a", 1, refused)}, entries{tried("b", 1, accepted)}, false},
+		{"an accepted resend", entries{tried("a", 1, refused), tried("b", 1, accepted)}, nil, false},
+		{"a newer accepted resend", entries{tried("a", 1, refused)}, entries{tried("b", 1, accepted)}, false},
 		{"a resend waits", entries{tried("a", 1, refused)}, entries{tried("b", 1, journal.Waiting)}, false},
 		{"a refused resend stays", entries{tried("a", 1, refused)}, entries{tried("b", 1, refused)}, false},
 		{"made up at the corrected target", entries{with(tried("a", 1, refused), func(e *journal.Entry) { e.Targets[0].To = "http://old" })}, entries{tried("b", 1, accepted)}, false},
@@ -96,8 +96,8 @@ func TestALossThatCannotBeRecordedStopsNoDelivery(t *testing.T) {
 	check(t, os.Mkdir(filepath.Join(filepath.Dir(f.path), "pull-evicted.json"), 0o700))
 	check(t, f.Save(start(), tried("a", 0, journal.Refused)))
 	f.pushOut(tried("b", 0, journal.Waiting))
-	if got := ids(t, f.Oldest()); got != "b" {
-		t.Errorf("the log has %q, want b", got)
+	if got := ids(t, f.Oldest()); got != "resend b" {
+		t.Errorf("the log has %q, want those that wait", got)
 	}
 }
 

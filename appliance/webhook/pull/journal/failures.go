@@ -2,7 +2,9 @@ package journal
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"sync"
 
@@ -35,39 +37,69 @@ func (j *Journal) failedAndWaiting(log boltfile.Tree) map[string]bool {
 	return events
 }
 
+// isOwed reports whether a delivery has a failure that the owner may want to replay. It does not know whether another
+// delivery has made up for that.
+func (e *Entry) isOwed() bool {
+	return !e.Unverified && slices.ContainsFunc(e.Targets, func(t Target) bool {
+		isSpareCopy := t.Extra && e.has(Accepted)
+		return t.Failed() && !isSpareCopy && !e.isHarmless(t)
+	})
+}
+
+// noteOwed updates j.owed for a delivery that has been saved or read.
+func (j *Journal) noteOwed(number uint64, e *Entry) {
+	if !e.Failed() || e.Waits() {
+		delete(j.owed, number)
+		return
+	}
+	if j.owed == nil {
+		j.owed = map[uint64]bool{}
+	}
+	j.owed[number] = e.isOwed()
+}
+
+// isOwed is Entry.isOwed for a settled delivery in the log. It decodes each record at most once.
+func (j *Journal) isOwed(log boltfile.Tree, key []byte) bool {
+	number := binary.BigEndian.Uint64(key)
+	if _, isKnown := j.owed[number]; !isKnown {
+		e, _ := j.unpack(key, log.Get(key)) // an unreadable one has no targets
+		j.noteOwed(number, &e)
+	}
+	return j.owed[number]
+}
+
 // settleFailures turns each failure that a leaving delivery has made up for into a repeat. The log would otherwise show it as
-// owed, and a replay would run its event twice. It leaves deliveries that wait; see needed.
-func (j *Journal) settleFailures(t trees, leaving [][]byte) error {
-	if j.log.failed == 0 || len(leaving) == 0 {
-		return nil
+// owed, and a replay would run its event twice. It leaves deliveries that wait; see needed. It returns the keys of the other
+// deliveries that have no failure left.
+func (j *Journal) settleFailures(t trees, leaving [][]byte) (madeUp [][]byte, err error) {
+	if j.log.failed == 0 {
+		return nil, nil
 	}
-	s, failures := search{journal: j}, map[string][][]byte{}
-	c := t.log.Cursor()
-	for key, record := c.Seek(leaving[0]); key != nil; key, record = c.Next() {
-		if !parseHead(record).failed {
-			continue
-		}
-		if event := string(s.event(key, record)); event != "" {
-			failures[event] = append(failures[event], bytes.Clone(key))
-		}
-	}
+	s, accepted, sums := search{journal: j}, map[string][][]byte{}, map[uint32]bool{}
 	for _, key := range leaving {
-		record := t.log.Get(key)
-		others := failures[string(s.event(key, record))]
-		if len(others) == 0 {
-			continue
+		if event := s.event(key, t.log.Get(key)); len(event) > 0 && s.hasState(Accepted) {
+			accepted[string(event)], sums[crc32.ChecksumIEEE(event)] = append(accepted[string(event)], key), true
 		}
-		e, err := j.unpack(key, record)
-		if err != nil || !e.has(Accepted) {
-			continue
+	}
+	var failures [][]byte
+	c := t.log.Cursor()
+	for key, record := c.First(); key != nil && len(accepted) > 0; key, record = c.Next() {
+		if parseHead(record).failed && sums[s.eventSum(key, record)] {
+			failures = append(failures, bytes.Clone(key))
 		}
-		for _, other := range others {
-			if err := j.yieldTo(t, other, &e); err != nil {
-				return err
+	}
+	for _, key := range failures {
+		for _, other := range accepted[string(s.event(key, t.log.Get(key)))] {
+			if err := j.yieldTo(t, key, other); err != nil {
+				return nil, err
 			}
 		}
+		_, isLeaving := slices.BinarySearchFunc(leaving, key, bytes.Compare)
+		if !isLeaving && !parseHead(t.log.Get(key)).failed {
+			madeUp = append(madeUp, key)
+		}
 	}
-	return nil
+	return madeUp, nil
 }
 
 // makesUpFor reports whether t is a run that makes up for a failure of its event. A failed replay yields only to a later run.
@@ -76,16 +108,17 @@ func (t Target) makesUpFor(failure Target) bool {
 	return t.State == Accepted && isLateEnough
 }
 
-// yieldTo makes the delivery at key a repeat at each target where it has failed, and another of its event was accepted.
-func (j *Journal) yieldTo(t trees, key []byte, accepted *Entry) error {
+// yieldTo makes the delivery at key a repeat at each target where it has failed, and the one at acceptedKey was accepted.
+func (j *Journal) yieldTo(t trees, key, acceptedKey []byte) error {
 	old := t.log.Get(key)
 	e, err := j.unpack(key, old)
 	if err != nil {
 		return nil // no list shows it either
 	}
-	for i, failure := range e.Targets {
-		makesUp := func(other Target) bool { return other.To == failure.To && other.makesUpFor(failure) }
-		if failure.Failed() && slices.ContainsFunc(accepted.Targets, makesUp) {
+	accepted, _ := j.unpack(acceptedKey, t.log.Get(acceptedKey)) // an unreadable one has no targets
+	for i, failed := range e.Targets {
+		makesUp := func(other Target) bool { return accepted.isAt(other, failure{&e, failed}) && other.makesUpFor(failed) }
+		if failed.Failed() && slices.ContainsFunc(accepted.Targets, makesUp) {
 			e.Targets[i].State, e.Targets[i].Marked = Repeat, true
 			e.Targets[i].Error = fmt.Sprintf("withheld: delivery %d is another try of the same event", accepted.Number)
 		}
@@ -97,5 +130,6 @@ func (j *Journal) yieldTo(t trees, key []byte, accepted *Entry) error {
 	}
 	j.log.subtract(parseHead(old))
 	j.log.add(h)
+	j.noteOwed(e.Number, &e)
 	return t.log.Put(key, record)
 }

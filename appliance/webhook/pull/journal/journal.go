@@ -5,7 +5,7 @@
 // it.
 //
 // The journal's log has the deliveries: requests as the relay sealed them, and what each target
-// answered. Old settled deliveries leave the log to make room, and those that wait never do.
+// answered. Old settled deliveries leave the log to make room, owed failures last, and those that wait never do.
 // Its ledger has only ids and digests, so that no request is handed over twice, whatever the
 // relay does. An entry of the ledger stays a day longer than a delivery may be old, and at least
 // eight days. The journal records when the newest delivery that it has forgotten was received.
@@ -63,6 +63,7 @@ type Journal struct {
 	mu       sync.Mutex // guards the rest; held while writing
 	ledger   ledger
 	log      usage
+	owed     map[uint64]bool // caches Entry.isOwed for the failed deliveries, by their numbers
 	recent   recent
 	reserved int64 // how much of the file is preallocated, in bytes
 }

@@ -20,7 +20,7 @@ const appendFill = 0.95
 // ones, and gives them a Number. Once it returns nil, the changes survive a crash.
 // After an error, the journal is as it was.
 //
-// If the log would become too large, Save removes the oldest settled deliveries. The ledger
+// If the log would become too large, Save removes settled deliveries, and owed failures last. The ledger
 // counts an entry's age from now, or from the time at which the relay claims to have received a
 // delivery, whichever is later.
 func (j *Journal) Save(now time.Time, entries ...*Entry) error {
@@ -70,6 +70,7 @@ func (j *Journal) save(t trees, e *Entry, now time.Time) (number uint64, err err
 		return number, nil // it was removed from the log meanwhile
 	}
 	j.log.add(h)
+	j.noteOwed(number, e)
 	record, err := j.pack(e, key, h)
 	if err != nil {
 		return 0, err
@@ -102,6 +103,7 @@ func (j *Journal) change(fn func(trees) error) error {
 	})
 	j.recent.committed(err)
 	if err != nil {
+		j.owed = nil
 		j.ledger.shares.undo()
 		j.log.shares.undo()
 		j.ledger.bytes, j.ledger.forgotten, j.log = ledgerBefore, forgottenBefore, logBefore
@@ -156,6 +158,9 @@ func (j *Journal) Expire(now time.Time) error {
 		if err := j.ledger.forget(t.ledger, entries, now); err != nil {
 			return err
 		}
+		if _, err := j.settleFailures(t, old); err != nil {
+			return err
+		}
 		return j.remove(t, old)
 	})
 }
@@ -188,47 +193,56 @@ func settled(log boltfile.Tree) iter.Seq2[[]byte, head] {
 	}
 }
 
-// makeRoom removes the oldest settled deliveries if the log is too large. It begins with the hooks that take more than an
-// equal share, so that a flood on one hook does not evict the deliveries of the others.
+// makeRoom removes settled deliveries if the log is too large: first those that are owed to nobody, and then the owed
+// failures, of which the log has the only copy. Each time it begins with the hooks that take more than an equal share, so that
+// a flood on one hook does not evict the deliveries of the others.
 func (j *Journal) makeRoom(t trees, now time.Time) error {
 	if j.log.bytes <= j.limits.LogBytes {
 		return nil
 	}
 	max := j.limits.LogBytes - j.limits.LogBytes/roomParts
-	isNeeded := j.needed(t.log)
-	if err := j.removeOldest(t, now, max, max/int64(len(j.log.shares.bytes)), isNeeded); err != nil {
-		return err
+	share, isNeeded := max/int64(len(j.log.shares.bytes)), j.needed(t.log)
+	staysLast := func(key []byte, _ head) bool { return isNeeded(key) }
+	staysFirst := func(key []byte, h head) bool { return (h.failed && j.isOwed(t.log, key)) || isNeeded(key) }
+	for _, stays := range []func([]byte, head) bool{staysFirst, staysLast} {
+		for _, part := range []int64{share, 0} {
+			if err := j.removeOldest(t, now, max, part, stays); err != nil {
+				return err
+			}
+		}
 	}
-	if err := j.removeOldest(t, now, max, 0, isNeeded); err != nil {
-		return err
-	}
-	return j.removeOldest(t, now, j.limits.LogBytes, 0, func([]byte) bool { return false })
+	return j.removeOldest(t, now, j.limits.LogBytes, 0, func([]byte, head) bool { return false })
 }
 
 // removeOldest removes the oldest settled deliveries until the log has at most max bytes. It leaves the deliveries of
-// hooks that take at most part, and those that stays names.
-func (j *Journal) removeOldest(t trees, now time.Time, max, part int64, stays func(key []byte) bool) error {
+// hooks that take at most part, and those that stays names. An accepted delivery takes along the failures that it has made up for.
+func (j *Journal) removeOldest(t trees, now time.Time, max, part int64, stays func(key []byte, h head) bool) error {
+	if j.log.bytes <= max {
+		return nil
+	}
 	total, taken := j.log.bytes, maps.Clone(j.log.shares.bytes)
 	var oldest [][]byte
 	for key, h := range settled(t.log) {
 		if total <= max {
 			break
 		}
-		if taken[h.hook] > part && !stays(key) {
+		if taken[h.hook] > part && !stays(key, h) {
 			total, taken[h.hook] = total-h.bytes, taken[h.hook]-h.bytes
 			oldest = append(oldest, bytes.Clone(key))
 		}
 	}
 	j.noteEvictions(t.log, oldest, now)
-	return j.remove(t, oldest)
+	madeUp, err := j.settleFailures(t, oldest)
+	if err != nil {
+		return err
+	}
+	return j.remove(t, append(oldest, madeUp...))
 }
 
 // remove removes deliveries from the log. The ledger keeps their ids and digests.
 func (j *Journal) remove(t trees, keys [][]byte) error {
-	if err := j.settleFailures(t, keys); err != nil {
-		return err
-	}
 	for _, key := range keys {
+		delete(j.owed, binary.BigEndian.Uint64(key))
 		j.log.subtract(parseHead(t.log.Get(key)))
 		if err := t.log.Delete(key); err != nil {
 			return err

@@ -34,7 +34,7 @@ type Pull struct {
 	targetFlags
 	Timeout   timeLimit       `placeholder:"DURATION" env:"HOLDMAIL_PULL_TIMEOUT" help:"How long a program may take for one request, unless its hook has a --timeout. The default is 1h for a script, and 60s for a URL or a hook with --max-age."`
 	TryFor    config.Duration `default:"1h" env:"HOLDMAIL_PULL_TRY_FOR" help:"How long to retry a delivery while its program fails, or answers with a status such as 404 or 500; the default is ${default}. After that the delivery stays in the log for holdmail hook replay. 0 means no retries."`
-	LogMax    config.Size     `placeholder:"SIZE" default:"256mb" env:"HOLDMAIL_PULL_LOG_MAX" help:"Maximum size of the log of deliveries; the default is ${default}. The oldest deliveries are removed first, except deliveries that wait for a program."`
+	LogMax    config.Size     `placeholder:"SIZE" default:"256mb" env:"HOLDMAIL_PULL_LOG_MAX" help:"Maximum size of the log of deliveries; the default is ${default}. Deliveries that have failed are removed last, and those that wait for a program never."`
 	LogDays   logAge          `placeholder:"DAYS" default:"7" env:"HOLDMAIL_PULL_LOG_DAYS" help:"How long a delivery stays in the log, in days or as a duration; the default is ${default}."`
 	LedgerMax config.Size     `placeholder:"SIZE" default:"32mb" env:"HOLDMAIL_PULL_LEDGER_MAX" help:"Maximum size of the ledger, which remembers the deliveries that a program has had, so that none runs twice. Each takes about 130 bytes; the default is ${default}."`
 	AlertURL  string          `placeholder:"URL" env:"HOLDMAIL_ALERT_URL" help:"URL that gets a POST for each problem that holdmail doctor home finds, such as an ntfy topic. Keep this URL secret."`
