@@ -3,8 +3,10 @@ package pull
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
@@ -73,7 +75,8 @@ func (p *Pull) plan(d *pending) {
 }
 
 // retarget replaces the targets for which a delivery waits by those that its hook has now. It reports
-// whether that has changed the delivery.
+// whether that has changed the delivery. If a target that has had the event is gone too, any new target may be that
+// program, so the delivery is set aside until the owner names one.
 func (d *pending) retarget(now []string) bool {
 	isReplaced := func(t journal.Target) bool {
 		return t.State == journal.Waiting && !t.Extra && !slices.Contains(now, t.To)
@@ -82,10 +85,19 @@ func (d *pending) retarget(now []string) bool {
 	if len(replaced) == 0 {
 		return false // all that it waits for are still targets of the hook
 	}
+	if d.mayRepeatAt(now) {
+		for i, t := range d.entry.Targets {
+			if isReplaced(t) {
+				d.entry.Targets[i].State, d.entry.Targets[i].Error = journal.SetAside, fmt.Sprintf(unclearTarget, d.entry.Number)
+				d.entry.Targets[i].NextTry, d.entry.Targets[i].Retry = time.Time{}, ""
+			}
+		}
+		return true
+	}
 	old := replaced[0]
 	d.entry.Targets = slices.DeleteFunc(d.entry.Targets, isReplaced)
 	for _, to := range now {
-		if !slices.ContainsFunc(d.entry.Targets, func(t journal.Target) bool { return t.To == to }) {
+		if d.lacks(to) {
 			next := journal.Target{To: to, State: journal.Waiting, Chosen: old.Chosen, Superseded: old.Superseded, Retry: old.Retry}
 			if len(replaced) > 0 { // a replay of an accepted event remains one at the corrected target
 				next.Known, replaced = replaced[0].Known, replaced[1:]
@@ -94,6 +106,20 @@ func (d *pending) retarget(now []string) bool {
 		}
 	}
 	return true
+}
+
+const unclearTarget = "several targets have changed, and one has had this event; name the program that lacks it: holdmail hook replay %d --to PROGRAM"
+
+// mayRepeatAt reports whether the hook has lost a target that has had the event, and has got a new one.
+func (d *pending) mayRepeatAt(now []string) bool {
+	return slices.ContainsFunc(now, d.lacks) && slices.ContainsFunc(d.entry.Targets, func(t journal.Target) bool {
+		hasHad := t.State == journal.Accepted || t.State == journal.Repeat || t.State == journal.Superseded
+		return hasHad && !t.Extra && !slices.Contains(now, t.To)
+	})
+}
+
+func (d *pending) lacks(to string) bool {
+	return !slices.ContainsFunc(d.entry.Targets, func(t journal.Target) bool { return t.To == to })
 }
 
 // abandon sets a delivery aside if its hook is still missing, and the hooks have not changed lately.

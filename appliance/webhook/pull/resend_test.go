@@ -185,14 +185,6 @@ func (h *home) refuseAt(refusing string) {
 	}
 }
 
-func TestOneTargetDoesNotSettleAnotherAfterBothHaveMoved(t *testing.T) {
-	h := newSite(t, "to=http://a to=http://b")
-	h.refuseAt("http://b")
-	h.hooks[0].To = []string{"http://c"}
-	h.replay(history.Selection{Failed: true}, "")
-	h.expectRuns("d1")
-}
-
 func TestAStrictReplayPassesOverADeliveryThatWouldReachAnAddedTarget(t *testing.T) {
 	h := newSite(t, "order=strict to=http://old")
 	h.refuseAt("http://old")

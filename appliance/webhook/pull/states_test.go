@@ -56,6 +56,7 @@ type story struct {
 
 	before, log []journal.Entry    // before and after the last step, with the targets in the hook's order
 	elsewhere   map[string]int     // counts the deliveries of each event that wait for otherProgram
+	doneThere   map[string]bool    // has the events that otherProgram has accepted
 	accepted    [2]map[string]bool // has the events that each target has ever accepted
 	reruns      [2]map[string]bool // has the deliveries that were replayed at each target after that
 }
@@ -121,6 +122,7 @@ func (s *story) step(column string, only uint64, do func(*pull.Pull, *history.Lo
 		s.Fatal(err)
 	}
 	s.before, s.log, s.elsewhere = s.log, nil, map[string]int{}
+	s.doneThere = map[string]bool{}
 	var states []string
 	for e, err := range j.Oldest() {
 		if err != nil {
@@ -130,6 +132,9 @@ func (s *story) step(column string, only uint64, do func(*pull.Pull, *history.Lo
 			states = append(states, fmt.Sprintf("%s@%s:%s", e.ID, strings.TrimPrefix(t.To, "http://"), t.State))
 			if t.To == otherProgram && t.State == journal.Waiting {
 				s.elsewhere[s.event(e)]++
+			}
+			if t.To == otherProgram && t.State == journal.Accepted {
+				s.doneThere[s.event(e)] = true
 			}
 		}
 		s.log = append(s.log, inHookOrder(e))
@@ -358,12 +363,14 @@ func (s *story) replayByID() {
 
 // replayElsewhere replays the failures to another program, which must get each owed event once.
 func (s *story) replayElsewhere() {
+	done := s.doneThere
 	s.again("replay --failed", 0, history.Selection{Failed: true}, otherProgram)
 	for _, e := range s.before {
 		for at := range e.Targets {
-			mustRun := s.isOwed(s.before, e, at)
-			if got := s.elsewhere[s.event(e)]; got > 1 || (got == 0 && mustRun) {
-				s.Fatalf("%d deliveries of %s wait for the other program, want 1", got, s.event(e))
+			most := map[bool]int{false: 1}[done[s.event(e)]]
+			mustRun := most > 0 && s.isOwed(s.before, e, at)
+			if got := s.elsewhere[s.event(e)]; got > most || (got == 0 && mustRun) {
+				s.Fatalf("%d deliveries of %s wait for the other program, want %d", got, s.event(e), most)
 			}
 		}
 	}

@@ -102,6 +102,26 @@ func (r *replay) apply(e *journal.Entry) {
 			e.Targets[i].Chosen = true
 		}
 	}
+	if runs && toOwnTargets && r.Failed {
+		r.addAcceptances(e)
+	}
+}
+
+// addAcceptances makes e a repeat at the targets that it lacks, and that have accepted another delivery of its event.
+// Otherwise pull would give it to them in the place of a target that the hook has lost.
+func (r *replay) addAcceptances(e *journal.Entry) {
+	if removed, _ := r.changedTargets(e); len(removed) == 0 {
+		return
+	}
+	for _, at := range r.accepted[e.Event] {
+		if !hasTarget(e, at.to) {
+			e.Targets = append(e.Targets, withheldFor(at.number, journal.Target{To: at.to}))
+		}
+	}
+}
+
+func hasTarget(e *journal.Entry, to string) bool {
+	return slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return t.To == to })
 }
 
 // concerns reports whether the replay may change the state of a delivery at a target.

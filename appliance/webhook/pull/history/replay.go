@@ -24,6 +24,7 @@ type replay struct {
 	runs      map[uint64]bool      // the numbers of the deliveries to requeue for some target
 	preferred map[place]uint64     // maps each delivery that is passed over to the number of the preferred one
 	replaced  map[place]uint64     // is like preferred, for failures that yield at any target unless their delivery runs
+	accepted  map[[32]byte][]place // has the hook's own targets that have accepted each event with a digest
 	named     []journal.Entry      // the deliveries of a replay by id
 }
 
@@ -53,7 +54,10 @@ type delivery struct {
 }
 
 func newReplay(l *Log, s Selection, to string) *replay {
-	r := &replay{Selection: s, log: l, to: to, events: map[event][]delivery{}, runs: map[uint64]bool{}, preferred: map[place]uint64{}, replaced: map[place]uint64{}}
+	r := &replay{
+		Selection: s, log: l, to: to, events: map[event][]delivery{}, runs: map[uint64]bool{},
+		preferred: map[place]uint64{}, replaced: map[place]uint64{}, accepted: map[[32]byte][]place{},
+	}
 	if l.Hooks == nil {
 		return r
 	}
@@ -87,6 +91,8 @@ func (r *replay) read() error {
 			}
 		case hasEvent:
 			listed[e.Number] = true
+		case r.Failed:
+			r.add(&e, true)
 		case slices.ContainsFunc(e.Targets, r.selects):
 			r.runs[e.Number] = true
 		}
@@ -126,6 +132,9 @@ func (r *replay) add(e *journal.Entry, isListed bool) {
 		var ran time.Time
 		if t.Tries > 0 { // otherwise LastTry may be from before a replay
 			ran = t.LastTry
+		}
+		if accepted && !t.Extra && e.Event != [32]byte{} {
+			r.accepted[e.Event] = append(r.accepted[e.Event], place{e.Number, t.To})
 		}
 		r.events[key] = append(r.events[key], delivery{
 			place: place{e.Number, t.To}, selected: isListed && r.selects(t),
@@ -189,7 +198,20 @@ func (r *replay) changedTargets(e *journal.Entry) (removed, added []string) {
 			removed = slices.DeleteFunc(removed, func(to string) bool { return to == t.To })
 		}
 	}
+	r.pairChosen(e, removed, added)
 	return removed, added
+}
+
+// pairChosen reorders changed targets, so that the new one which the owner has named in a replay takes the place of the only
+// old one that has failed.
+func (r *replay) pairChosen(e *journal.Entry, removed, added []string) {
+	failed := slices.DeleteFunc(slices.Clone(e.Targets), func(t journal.Target) bool { return !t.Failed() || !slices.Contains(removed, t.To) })
+	chosen := slices.IndexFunc(added, func(to string) bool { return (to == r.to && to != "") || hasTarget(e, to) })
+	if len(failed) == 1 && chosen >= 0 {
+		old := slices.Index(removed, failed[0].To)
+		removed[0], removed[old] = removed[old], removed[0]
+		added[0], added[chosen] = added[chosen], added[0]
+	}
 }
 
 // chooseNamed is like choose for a replay by id.
@@ -241,10 +263,12 @@ func (r *replay) choose() (numbers []uint64) {
 		if r.to != "" && key.to == r.to && best.selected { // r.to may have taken the place of their target
 			numbers = append(numbers, r.replace(key, best.number)...)
 		}
-		if r.to != "" { // each original target may prefer a different delivery, but r.to must get only one
+		isElsewhere := r.to != "" && key.to != r.to
+		if isElsewhere { // each original target may prefer a different delivery, but r.to must get only one
 			key.to = r.to
 		}
-		if best.selected {
+		wouldRepeat := r.Failed && isElsewhere && r.outcomeOf(key).accepted != 0
+		if best.selected && !wouldRepeat {
 			chosen[key] = append(chosen[key], best.number)
 		}
 		for _, d := range deliveries {
