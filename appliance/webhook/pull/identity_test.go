@@ -274,7 +274,12 @@ func fromBitbucket(id string, more ...[2]string) webhook.Request {
 	return post("{}", append(more, [2]string{"X-Event-Key", "repo:push"}, [2]string{"X-Request-Uuid", id})...)
 }
 
+func fromPagerDuty(id string) webhook.Request {
+	return post("{}", [2]string{"X-Pagerduty-Signature", "v1=0"}, [2]string{"X-Webhook-Id", id})
+}
+
 func TestOnlyTheIDOfAKnownSenderWithholdsARequest(t *testing.T) {
+	webhookID := post("{}", [2]string{"X-Webhook-Id", "e1"})
 	sameTime, common := [2]string{"X-Event-Time", "12:00"}, post("{}", [2]string{"X-Request-Uuid", "e1"})
 	for name, tt := range map[string]struct {
 		first, second webhook.Request
@@ -284,6 +289,9 @@ func TestOnlyTheIDOfAKnownSenderWithholdsARequest(t *testing.T) {
 		"the same id without a digit": {fromBitbucket("a"), fromBitbucket("a"), "d1"},
 		"another id":                  {fromBitbucket("e1"), fromBitbucket("e2"), "d1 d2"},
 		"another id at the same time": {fromBitbucket("e1", sameTime), fromBitbucket("e2", sameTime), "d1 d2*"},
+		"PagerDuty":                   {fromPagerDuty("e1"), fromPagerDuty("e1"), "d1"},
+		"another id of PagerDuty":     {fromPagerDuty("e1"), fromPagerDuty("e2"), "d1 d2*"},
+		"PagerDuty's header alone":    {webhookID, webhookID, "d1 d2*"},
 		"an unknown sender":           {common, common, "d1 d2*"},
 	} {
 		t.Run(name, func(t *testing.T) {

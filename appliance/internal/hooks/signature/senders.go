@@ -1,6 +1,7 @@
 package signature
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strings"
@@ -164,7 +165,7 @@ func senders() []Sender {
 
 		// Linear and PagerDuty wait five seconds, and then send the event again. A hook checks them with hmac:.
 		{Deadline: 4 * time.Second, knownBy: "Linear-Signature"},
-		{Deadline: 4 * time.Second, knownBy: "X-PagerDuty-Signature"},
+		{Deadline: 4 * time.Second, knownBy: "X-PagerDuty-Signature", idHeaders: []string{"X-Webhook-Id"}},
 
 		// Sentry waits one second, and stops sending after many timeouts. A hook checks it with hmac:.
 		// Source: sentry.io/changelog/2023-10-3-change-to-integration-platform-webhook-handling.
@@ -241,12 +242,14 @@ func DeadlineOf(h http.Header) time.Duration {
 }
 
 // IDOf returns the header that has the id of an event, for the sender that the headers of a request show. Nothing proves
-// that sender. Names such as X-Request-Id are in common use, so they count only beside the sender's header for the type.
+// that sender. Names such as X-Request-Id are in common use, so they count only beside the sender's header for the type,
+// or else the one that it is known by.
 func IDOf(r webhook.Request) (name, value string) {
 	for _, s := range senders() {
-		_, err := header(r, s.typeHeader)
-		lacksType := s.typeHeader != "" && err != nil
-		if lacksType || s.onlyIfNamed {
+		own := cmp.Or(s.typeHeader, s.knownBy)
+		_, err := header(r, own)
+		isOtherSender := own != "" && err != nil
+		if isOtherSender || s.onlyIfNamed {
 			continue
 		}
 		for _, name := range append([]string{s.signedIDHeader}, s.idHeaders...) {
