@@ -74,8 +74,8 @@ func (e *Exec) CheckStart(h pull.Hook) error {
 // only as pull.Hook.Answer says.
 //
 // When the time is over, or ctx ends, all processes of the program's group get SIGTERM, and five seconds later SIGKILL. If
-// the program exits in time, its background processes keep running. Time in which the computer sleeps does not count. If
-// the hook has an order, the processes also end when this one is killed while the program runs.
+// the program exits in time, its background processes keep running. Time in which the computer sleeps does not count.
+// The processes also end when this one is killed while the program runs.
 //
 // On Windows the processes are killed at once. A batch file gets nothing of the request in its environment, since cmd runs
 // what a variable contains.

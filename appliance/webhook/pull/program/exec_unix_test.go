@@ -259,7 +259,7 @@ func startJob(t *testing.T, path string, log lines) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err := e.Deliver(t.Context(), newDelivery(func(d *pull.Delivery) { d.Hook.Order = "latest" })); err != nil || string(got.Body) != "started\n" {
+	if got, err := e.Deliver(t.Context(), newDelivery(func(*pull.Delivery) {})); err != nil || string(got.Body) != "started\n" {
 		t.Fatalf("answered %q, %v", got.Body, err)
 	}
 }
@@ -291,7 +291,7 @@ func TestAJobOutlivesTheProcessThatStartedIt(t *testing.T) {
 }
 
 // The build ignores SIGTERM, and holds a named pipe open for as long as it lives.
-func TestAProgramWithAnOrderEndsWhenItsStarterIsKilled(t *testing.T) {
+func TestAProgramEndsWhenItsStarterIsKilled(t *testing.T) {
 	if path := os.Getenv("TEST_JOB"); path != "" {
 		startJob(t, path, make(lines, 9))
 		return

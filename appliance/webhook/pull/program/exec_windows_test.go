@@ -41,7 +41,7 @@ func TestMain(m *testing.M) {
 	case "pull":
 		os.Setenv("TEST_ROLE", "job")
 		path, _ := os.Executable() // the test has started it by that path
-		_, _ = deliver(context.Background(), path, func(d *pull.Delivery) { d.Hook.Order = "latest" })
+		_, _ = deliver(context.Background(), path, func(*pull.Delivery) {})
 	case "job": // goes on when the test has written a byte
 		if conn, err := net.Dial("tcp", os.Getenv("TEST_ADDRESS")); err == nil {
 			_, _ = conn.Read(make([]byte, 1))
@@ -182,7 +182,7 @@ func release(job net.Conn) string {
 
 func TestAJobLivesOnAndDoesNotHoldUpTheAnswer(t *testing.T) {
 	job := awaitJob(t)
-	got, err := deliver(t.Context(), self(t, "starter"), func(d *pull.Delivery) { d.Request.Body, d.Hook.Order = make([]byte, 1<<20), "latest" })
+	got, err := deliver(t.Context(), self(t, "starter"), func(d *pull.Delivery) { d.Request.Body = make([]byte, 1<<20) })
 	if err != nil || string(got.Body) != "started<nil>" {
 		t.Fatalf("answered %q, %v", got.Body, err)
 	}
@@ -210,7 +210,7 @@ func TestAJobEndsWithAProgramThatIsStopped(t *testing.T) {
 	}
 }
 
-func TestAProgramWithAnOrderEndsWhenItsStarterIsKilled(t *testing.T) {
+func TestAProgramEndsWhenItsStarterIsKilled(t *testing.T) {
 	jobs, starter := awaitJob(t), exec.Command(self(t, "pull"))
 	if err := starter.Start(); err != nil {
 		t.Fatal(err)

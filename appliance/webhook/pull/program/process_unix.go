@@ -17,23 +17,17 @@ import (
 const variablesIgnoreCase = false
 
 // process is a program in a process group of its own.
-type process struct {
-	cmd     *exec.Cmd
-	guarded bool
-}
+type process struct{ cmd *exec.Cmd }
 
 // newProcess returns the process that runs the program at path for a delivery. The caller calls close.
 func newProcess(ctx context.Context, path string, d pull.Delivery) (*process, error) {
 	cmd := exec.CommandContext(ctx, path)
 	cmd.Env = append(ownEnvironment(os.Environ()), environment(d)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	return &process{cmd, d.Hook.Order != ""}, nil
+	return &process{cmd}, nil
 }
 
 func (p *process) start() (wait func() error, err error) {
-	if !p.guarded {
-		return orphans.Start(p.cmd)
-	}
 	guard, dismiss := startGuard()
 	waitForProgram, err := orphans.Start(p.cmd)
 	if err != nil {

@@ -51,9 +51,7 @@ func newProcess(ctx context.Context, path string, d pull.Delivery) (*process, er
 		return nil, err
 	}
 	p := &process{cmd: cmd, kind: kind, job: job}
-	if d.Hook.Order != "" { // the program must not finish an old event after the next pull has run a newer one
-		p.setLimits(windows.JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE)
-	}
+	p.setLimits(windows.JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE) // the program must not finish an old event after the next pull has run a newer one
 	return p, nil
 }
 
