@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
@@ -158,7 +159,7 @@ func (u *upload) discard() { u.empty(u.discarding(), u.owner) }
 
 func (u *upload) discarding() *client.Client {
 	c := u.client()
-	c.Discard = true
+	c.Discard, c.DiscardBefore = true, time.Now().Add(time.Hour)
 	return c
 }
 
@@ -252,6 +253,39 @@ func TestADiscardEndsTheReceiptsWhetherOrNotTheOwnerHasRead(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestADiscardOfSingleMessagesEndsTheReceiptsOnlyIfItTakesAPart(t *testing.T) {
+	onEachEngine(t, func(t *testing.T, u *upload) {
+		padding := strings.Repeat(".", 100_000)
+		u.sends("text", "long text"+padding, "part 1"+padding)
+		c, mail := u.discarding(), u.mail()
+		c.DiscardBefore = time.Time{}
+		_, err := c.Remove(t.Context(), u.owner, []string{mail[1].ID, mail[0].ID})
+		u.must(err)
+		u.sends("part 2")
+		_, err = c.Remove(t.Context(), u.owner, []string{mail[0].ID, mail[2].ID})
+		u.must(err)
+		u.wantLost()
+	})
+}
+
+func TestADiscardOfOldMailCountsARepeatedPartFromItsFirstArrival(t *testing.T) {
+	onEachEngine(t, func(t *testing.T, u *upload) {
+		u.sends("part 1")
+		c := u.discarding()
+		c.DiscardBefore = u.mail()[0].Received
+		u.receipt = ""
+		u.sends("part 1", "part 2")
+		u.read()
+		u.empty(c, u.owner)
+		u.wantLost()
+
+		c.DiscardBefore = time.Now().Add(-time.Minute)
+		u.sends("part 1")
+		u.empty(c, u.owner)
+		u.sends("part 2", "message")
+	})
 }
 
 func TestARestartEndsTheReceiptsOfAStoreInMemory(t *testing.T) {

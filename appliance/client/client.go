@@ -70,9 +70,12 @@ type Client struct {
 	// Peek tells the relay that a fetch does not put the mail into its owner's hands for good. Mail that stays at the relay
 	// then still counts as unread, so that the owner is warned before it expires.
 	Peek bool
-	// Discard tells the relay that the owner removes mail without saving it. Fetches may then have empty envelopes. After
-	// Remove, a sender who is in the middle of a file in parts begins again.
+	// Discard tells the relay that the owner removes mail without saving it. Fetches may then have empty envelopes. If
+	// Remove takes a part, each sender who is in the middle of a file in parts begins again.
 	Discard bool
+	// DiscardBefore, if it is not zero, says that Discard concerns all mail which has arrived up to this time. The uploads
+	// that began by then start again, even if a reader has taken their parts, so no sender learns whether it has.
+	DiscardBefore time.Time
 	// After, if it is not "", is the id of the message after which a fetch begins. The reference service ignores it.
 	After string
 

@@ -164,10 +164,11 @@ func (c *Client) removeWith(ctx context.Context, p Proof, ids []string) (removed
 	}
 	err = c.post(ctx, "/api/v1/messages/remove", struct {
 		Proof
-		IDs     []string `json:"ids"`
-		Archive bool     `json:"archive,omitempty"`
-		Discard bool     `json:"discard,omitempty"`
-	}{p, ids, c.Archive, c.Discard}, &answer)
+		IDs           []string  `json:"ids"`
+		Archive       bool      `json:"archive,omitempty"`
+		Discard       bool      `json:"discard,omitempty"`
+		DiscardBefore time.Time `json:"discardBefore,omitzero"`
+	}{p, ids, c.Archive, c.Discard, c.DiscardBefore.UTC()}, &answer)
 	return answer.Removed, err
 }
 

@@ -87,11 +87,13 @@ func (s *Service) Deposit(ctx context.Context, packed []byte, labels Labels) (id
 	if isOfUpload && s.Receipts != nil { // after the policies, so that a sender whom they refuse learns of no discard
 		return s.depositWithReceipt(ctx, packed, accepted, exchange)
 	}
-	return s.depositCopies(ctx, packed, accepted)
+	ids, _, err = s.depositCopies(ctx, packed, accepted)
+	return ids, err
 }
 
 // depositCopies stores the copies of an envelope that are no repeats, and returns an id for each mailbox.
-func (s *Service) depositCopies(ctx context.Context, packed []byte, accepted []copies) (ids []string, err error) {
+// isRepeat means that a mailbox has got its copies earlier.
+func (s *Service) depositCopies(ctx context.Context, packed []byte, accepted []copies) (ids []string, isRepeat bool, err error) {
 	var fresh []copies
 	ids, err = s.Recent.deposit(ctx, packed, accepted, func(ctx context.Context, missing []copies) ([]string, error) {
 		fresh = missing
@@ -110,9 +112,9 @@ func (s *Service) depositCopies(ctx context.Context, packed []byte, accepted []c
 		err = s.storeSentBack(ctx, packed, accepted, fresh)
 	}
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	return ids, nil
+	return ids, len(fresh) < len(accepted), nil
 }
 
 // filterByName returns the owner with a short name or with any form of its DID, or all owners if the name is "".

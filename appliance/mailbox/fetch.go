@@ -31,7 +31,7 @@ func (s *Service) FetchArchive(ctx context.Context, owner did.ID, after string) 
 
 // Remove deletes messages of the owner, as Store.Remove does.
 func (s *Service) Remove(ctx context.Context, owner did.ID, ids []string) (removed int, err error) {
-	return s.removing(ctx, owner, string(owner), func() (int, error) { return s.removeWithFormer(ctx, owner, ids) })
+	return s.removing(ctx, owner, string(owner), ids, func() (int, error) { return s.removeWithFormer(ctx, owner, ids) })
 }
 
 // removeWithFormer deletes messages that have arrived under the present or the former name of a mailbox.
@@ -47,7 +47,7 @@ func (s *Service) removeWithFormer(ctx context.Context, owner did.ID, ids []stri
 // RemoveArchived deletes messages from the owner's archive, as Store.Remove does.
 func (s *Service) RemoveArchived(ctx context.Context, owner did.ID, ids []string) (removed int, err error) {
 	name := ArchiveOf(string(owner))
-	return s.removing(ctx, owner, name, func() (int, error) { return s.Store.Remove(ctx, name, ids) })
+	return s.removing(ctx, owner, name, ids, func() (int, error) { return s.Store.Remove(ctx, name, ids) })
 }
 
 // fetchWithFormer yields the messages that arrived under the former name of a mailbox, and then those that arrived

@@ -3,8 +3,10 @@ package mailbox
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/parts"
 	"github.com/holdmail/holdmail/appliance/internal/receipts"
 )
 
@@ -21,7 +23,8 @@ func (s *Service) depositWithReceipt(ctx context.Context, packed []byte, accepte
 	for i := range accepted {
 		accepted[i].epoch = before.Epoch()
 	}
-	ids, err := s.depositCopies(ctx, packed, accepted)
+	earliest := time.Now()
+	ids, isRepeat, err := s.depositCopies(ctx, packed, accepted)
 	if err != nil {
 		return nil, err
 	}
@@ -31,7 +34,10 @@ func (s *Service) depositWithReceipt(ctx context.Context, packed []byte, accepte
 		}
 		return ids, nil
 	}
-	receipt, err := before.Receipt(ctx)
+	if isRepeat { // the window begins only when the first copy is stored
+		earliest = earliest.Add(-2 * repeatWindow)
+	}
+	receipt, err := before.Receipt(ctx, earliest)
 	if err != nil {
 		return nil, err
 	}
@@ -41,19 +47,43 @@ func (s *Service) depositWithReceipt(ctx context.Context, packed []byte, accepte
 	return ids, nil
 }
 
-// removing calls remove, which deletes mail of an owner from the named mailbox. If that is a discard, it ends the receipts
-// for the mailbox, whether or not there is mail: a sender could otherwise tell whether the owner has read.
-func (s *Service) removing(ctx context.Context, owner did.ID, name string, remove func() (int, error)) (removed int, err error) {
+// removing calls remove, which deletes mail of an owner from the named mailbox. A discard of all mail up to a time ends the
+// receipts of the uploads that began by then, whether or not their parts are there: a sender could otherwise tell whether
+// the owner has read. A discard of single messages ends all receipts if one of them is a part.
+func (s *Service) removing(ctx context.Context, owner did.ID, name string, ids []string, remove func() (int, error)) (removed int, err error) {
+	before, isDiscard := receipts.DiscardOf(ctx)
 	isKept := s.Owners == nil || s.Owners.Keeps(owner)
-	if s.Receipts == nil || !receipts.IsDiscard(ctx) || !isKept {
+	if s.Receipts == nil || !isDiscard || !isKept {
+		return remove()
+	}
+	if before.IsZero() && !s.mayNamePart(ctx, name, ids) {
 		return remove()
 	}
 	// The record comes first, so that a crash leaves no valid receipt for a part that is gone.
-	if s.Receipts.Discard(ctx, name) == nil {
+	if s.Receipts.Discard(ctx, name, before) == nil {
 		return remove()
 	}
 	if removed, err = remove(); err != nil { // it may make the room that the record needs
 		return removed, err
 	}
-	return removed, s.Receipts.Discard(ctx, name)
+	return removed, s.Receipts.Discard(ctx, name, before)
+}
+
+// mayNamePart reports whether one of the ids is that of a part in a mailbox, or the store does not show that none is.
+func (s *Service) mayNamePart(ctx context.Context, mailbox string, ids []string) bool {
+	ids = slices.Sorted(slices.Values(ids))
+	left := len(ids)
+	for m, err := range s.Store.List(ctx, mailbox, "") {
+		if err != nil || left == 0 {
+			return left > 0
+		}
+		if _, isNamed := slices.BinarySearch(ids, m.ID); !isNamed {
+			continue
+		}
+		left--
+		if parts.MayBe(m.Body) {
+			return true
+		}
+	}
+	return false
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/receipts"
 	"github.com/holdmail/holdmail/appliance/mailbox"
@@ -56,7 +57,7 @@ func (u *uploads) deposit(packed, shown string, want error) (ids []string, recei
 
 func (u *uploads) discard(ids ...string) {
 	u.t.Helper()
-	if removed, err := u.service.Remove(receipts.AsDiscard(u.t.Context()), ann, ids); removed != len(ids) || err != nil {
+	if removed, err := u.service.Remove(receipts.AsDiscard(u.t.Context(), time.Now().Add(time.Hour)), ann, ids); removed != len(ids) || err != nil {
 		u.t.Fatalf("Remove = %d, %v; want %d", removed, err, len(ids))
 	}
 }
@@ -79,7 +80,7 @@ func TestADiscardInTheArchiveConcernsPartsThatAreOnlyThere(t *testing.T) {
 	u := newUploads(t)
 	u.decides(mailbox.Decision{Away: true, Archive: true})
 	ids, receipt := u.deposit(partForAnn, "", nil)
-	if removed, err := u.service.RemoveArchived(receipts.AsDiscard(t.Context()), ann, ids); removed != 1 || err != nil {
+	if removed, err := u.service.RemoveArchived(receipts.AsDiscard(t.Context(), time.Time{}), ann, ids); removed != 1 || err != nil {
 		t.Fatalf("RemoveArchived = %d, %v; want 1", removed, err)
 	}
 	u.deposit(partForAnn, receipt, receipts.ErrLost)

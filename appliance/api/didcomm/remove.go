@@ -1,7 +1,9 @@
 package didcomm
 
 import (
+	"context"
 	"net/http"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/internal/receipts"
@@ -25,7 +27,7 @@ func (a *API) remove(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	discard, err := parseBool(s.discard, "discard")
+	ctx, err := s.withDiscard(r.Context())
 	if err != nil {
 		return err
 	}
@@ -36,10 +38,6 @@ func (a *API) remove(w http.ResponseWriter, r *http.Request) error {
 	remove := a.Mailbox.Remove
 	if archive {
 		remove = a.Mailbox.RemoveArchived
-	}
-	ctx := r.Context()
-	if discard {
-		ctx = receipts.AsDiscard(ctx)
 	}
 	removed, err := remove(ctx, owner, ids)
 	if err != nil {
@@ -52,4 +50,20 @@ func (a *API) remove(w http.ResponseWriter, r *http.Request) error {
 		Removed   int    `json:"removed"`
 		Challenge string `json:"challenge,omitempty"`
 	}{removed, a.nextChallenge(r, next, redeemed, owner)()})
+}
+
+// withDiscard returns the context for a removal, which says what the client discards.
+func (s signedRequest) withDiscard(ctx context.Context) (context.Context, error) {
+	discard, err := parseBool(s.discard, "discard")
+	if err != nil || !discard {
+		return ctx, err
+	}
+	var before time.Time
+	if s.discardBefore != nil {
+		text, _ := api.String(s.discardBefore)
+		if before, err = time.Parse(time.RFC3339, text); err != nil {
+			return nil, badRequest("discardBefore must be a time such as 2027-01-05T12:00:00Z")
+		}
+	}
+	return receipts.AsDiscard(ctx, before), nil
 }

@@ -41,6 +41,7 @@ type signedRequest struct {
 	audience, next     jsontext.Value
 	archive            jsontext.Value // a fetch and a remove read it
 	ids, discard       jsontext.Value // a remove reads them
+	discardBefore      jsontext.Value // a remove reads it
 	wait, limit, after jsontext.Value // a fetch reads them
 	peek, idsOnly      jsontext.Value // a fetch reads them
 	losses             jsontext.Value // a fetch and a report read it
@@ -104,7 +105,7 @@ func parseSigned(body []byte) (s signedRequest, err error) {
 	members := map[string]*jsontext.Value{
 		"did": &s.did, "challenge": &s.challenge, "signature": &s.signature,
 		"audience": &s.audience, "next": &s.next,
-		"archive": &s.archive, "ids": &s.ids, "discard": &s.discard,
+		"archive": &s.archive, "ids": &s.ids, "discard": &s.discard, "discardBefore": &s.discardBefore,
 		"wait": &s.wait, "limit": &s.limit, "after": &s.after, "losses": &s.losses, "peek": &s.peek, "idsOnly": &s.idsOnly,
 		"endpoint": &s.endpoint, "message": &s.message,
 		"url": &s.url, "code": &s.code, "saved": &s.saved,
@@ -124,7 +125,7 @@ func (s signedRequest) decodedSize() int64 {
 	ids := 2*len(s.ids) + 3*len(s.saved) // the texts, and a slice or a map of them
 	items := bytes.Count(s.policy, []byte(",")) + bytes.Count(s.constraints, []byte(","))
 	rules := ruleMemory*min(items, allRulesMemory/ruleMemory) + 2*(len(s.policy)+len(s.constraints)) // parsed, and as it is stored
-	return int64(len(s.did) + len(s.challenge) + len(s.signature) + len(s.audience) + len(s.after) + len(s.endpoint) + len(s.url) + len(s.code) + ids + rules)
+	return int64(len(s.did) + len(s.challenge) + len(s.signature) + len(s.audience) + len(s.after) + len(s.discardBefore) + len(s.endpoint) + len(s.url) + len(s.code) + ids + rules)
 }
 
 // parseProof decodes the proof. It returns an error with status 400 if one of its members

@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"errors"
+	"io"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -35,6 +36,25 @@ func Is(packed []byte) bool {
 		Part bool `json:"holdmail_part"`
 	}
 	return json.Unmarshal(text, &header) == nil && header.Part
+}
+
+// MayBe is like Is for a stored envelope, of which it reads only the beginning. In doubt it returns true.
+func MayBe(body io.WriterTo) bool {
+	var b beginning
+	_, err := body.WriteTo(&b)
+	return Is(b) || (err != nil && protectedOf(b) == "")
+}
+
+// beginning is a writer that fails once it has more than a protected header needs.
+type beginning []byte
+
+func (b *beginning) Write(p []byte) (int, error) {
+	n := min(len(p), 2*maxHeaderBytes-len(*b))
+	*b = append(*b, p[:n]...)
+	if n < len(p) {
+		return n, io.ErrShortWrite
+	}
+	return n, nil
 }
 
 // protectedOf returns the encoded protected header of an envelope, or "". It stops at that member, which usually

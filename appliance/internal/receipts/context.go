@@ -1,6 +1,9 @@
 package receipts
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // Exchange is what the sender of one envelope shows and gets.
 type Exchange struct {
@@ -25,10 +28,14 @@ func ExchangeOf(ctx context.Context) Exchange {
 	return e
 }
 
-// AsDiscard returns the context for a removal of mail that its owner has not saved.
-func AsDiscard(ctx context.Context) context.Context {
-	return context.WithValue(ctx, discardKey{}, true)
+// AsDiscard returns the context for a removal of mail that its owner has not saved. If before is not zero, the owner
+// removes all mail that has arrived up to that time.
+func AsDiscard(ctx context.Context, before time.Time) context.Context {
+	return context.WithValue(ctx, discardKey{}, before)
 }
 
-// IsDiscard reports whether ctx comes from AsDiscard.
-func IsDiscard(ctx context.Context) bool { return ctx.Value(discardKey{}) != nil }
+// DiscardOf returns what AsDiscard has put into a context.
+func DiscardOf(ctx context.Context) (before time.Time, isDiscard bool) {
+	before, isDiscard = ctx.Value(discardKey{}).(time.Time)
+	return before, isDiscard
+}

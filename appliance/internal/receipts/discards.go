@@ -7,11 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/holdmail/holdmail/storage"
 )
 
-// Anybody can make mailboxes and discard their mail, so the store remembers only the latest, in 65 KiB. A receipt that is
+// Anybody can make mailboxes and discard their mail, so the store remembers only the latest, in 129 KiB. A receipt that is
 // older than a forgotten discard counts as lost. Mailboxes are spread over the pages by a keyed hash, so a stranger
 // needs thousands of them between two parts to disturb an upload.
 const (
@@ -27,18 +28,26 @@ type page struct {
 	Discards [pageDiscards]discard
 }
 
-// discard is the last one of a mailbox.
+// discard sums up the discards of a mailbox.
 type discard struct {
 	Mailbox uint64 // a keyed hash of its name
-	Number  uint64
+	Number  uint64 // of the last one
+	OfAll   uint64 // the number of the last one that concerns all uploads
+	Before  int64  // the others concern only uploads that began up to this Unix time, in milliseconds
 }
 
-// last returns a number that no discard of the mailbox exceeds.
-func (p *page) last(mailbox uint64) uint64 {
+// ends reports whether a discard may have removed a part that was confirmed up to a receipt.
+func (d discard) ends(c content) bool {
+	isTooOld := d.Number > c.Discards && c.Began <= d.Before
+	return d.OfAll > c.Discards || isTooOld
+}
+
+// last returns a discard that ends all receipts which the discards of the mailbox end.
+func (p *page) last(mailbox uint64) discard {
 	if i := p.index(mailbox); i >= 0 {
-		return p.Discards[i].Number
+		return p.Discards[i]
 	}
-	return p.Forgotten
+	return discard{Mailbox: mailbox, Number: p.Forgotten, OfAll: p.Forgotten}
 }
 
 func (p *page) index(mailbox uint64) int {
@@ -56,8 +65,9 @@ func (p *page) add(d discard) {
 	p.Discards[0] = d
 }
 
-// Discard ends the receipts that were given so far, for deposits into a mailbox. It works on a full disk.
-func (b *Book) Discard(ctx context.Context, mailbox string) error {
+// Discard ends the receipts that were given so far for deposits into a mailbox. If before is in the past and not zero, it
+// spares the uploads that began later. It works on a full disk.
+func (b *Book) Discard(ctx context.Context, mailbox string, before time.Time) error {
 	_, err := b.change(ctx, func(l *ledger) ([]storage.Row, bool, error) {
 		if l.Key == "" { // there is no receipt
 			return nil, false, nil
@@ -68,7 +78,14 @@ func (b *Book) Discard(ctx context.Context, mailbox string) error {
 			return nil, false, err
 		}
 		l.Discards++
-		p.add(discard{hash, l.Discards})
+		d := p.last(hash)
+		d.Number = l.Discards
+		if before.IsZero() || before.After(time.Now()) {
+			d.OfAll = d.Number
+		} else {
+			d.Before = max(d.Before, before.UnixMilli())
+		}
+		p.add(d)
 		value, err := binary.Append(nil, binary.BigEndian, p)
 		return []storage.Row{{Key: pageKey(hash), Value: value}}, true, err
 	})
@@ -78,18 +95,19 @@ func (b *Book) Discard(ctx context.Context, mailbox string) error {
 	return nil
 }
 
-// lastDiscard returns a number that no discard of the mailboxes exceeds.
-func (b *Book) lastDiscard(ctx context.Context, l ledger, mailboxes []string) (last uint64, err error) {
+// lastDiscard returns a discard that ends all receipts which the discards of the mailboxes end.
+func (b *Book) lastDiscard(ctx context.Context, l ledger, mailboxes []string) (last discard, err error) {
 	read := map[string]*page{}
 	for _, mailbox := range mailboxes {
 		hash := l.hash(mailbox)
 		key := pageKey(hash)
 		if read[key] == nil {
 			if read[key], err = b.readPage(ctx, l, hash); err != nil {
-				return 0, err
+				return discard{}, err
 			}
 		}
-		last = max(last, read[key].last(hash))
+		d := read[key].last(hash)
+		last = discard{Number: max(last.Number, d.Number), OfAll: max(last.OfAll, d.OfAll), Before: max(last.Before, d.Before)}
 	}
 	return last, nil
 }

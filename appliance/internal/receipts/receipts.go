@@ -1,8 +1,9 @@
 // Package receipts lets the sender of a file in parts find out whether the relay has lost one of them.
 //
 // A receipt names a state of the store: the run of the relay or of its server, the position of the newest envelope, and
-// the number of discards. It is sealed, because these numbers show how much happens at the relay. The key and all that a
-// receipt is compared with are rows of the store, so a store that is copied back takes them back too.
+// the number of discards. It also has the time at which its upload began.
+// It is sealed, because these numbers show how much happens at the relay. The key and all that a receipt is compared with
+// are rows of the store, so a store that is copied back takes them back too.
 //
 // The package never looks at mail, so no answer depends on what an owner has read. It knows nothing of HTTP.
 package receipts
@@ -16,8 +17,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"sync"
+	"time"
 
 	"github.com/holdmail/holdmail/storage"
 )
@@ -67,11 +70,12 @@ type State struct {
 	book        *Book
 	ledger      ledger
 	point       point
-	lastDiscard uint64 // the number of the last discard that may concern the mailboxes of the deposit
+	lastDiscard discard // of the mailboxes of the deposit
+	began       int64   // as in the receipt that was shown; the highest value without one
 }
 
 // Check returns the state of the store for a deposit into the named mailboxes. It returns ErrLost unless the store has lost
-// nothing since it gave the receipt, and the owners of the mailboxes have discarded nothing. An empty receipt always passes.
+// nothing since it gave the receipt, and no discard in the mailboxes concerns its upload. An empty receipt always passes.
 func (b *Book) Check(ctx context.Context, receipt string, mailboxes []string) (State, error) {
 	s, err := b.state(ctx, mailboxes)
 	if err != nil {
@@ -84,11 +88,12 @@ func (b *Book) Check(ctx context.Context, receipt string, mailboxes []string) (S
 	if !ok || !s.follows(then) {
 		return State{}, ErrLost
 	}
+	s.began = then.Began
 	return s, nil
 }
 
 func (b *Book) state(ctx context.Context, mailboxes []string) (s State, err error) {
-	s.book = b
+	s.book, s.began = b, math.MaxInt64
 	if s.point, err = b.now(ctx); err != nil {
 		return State{}, err
 	}
@@ -104,27 +109,28 @@ const maxGrowth = 1 << 32
 
 // follows reports whether s has come from the state in a receipt without a loss.
 func (s State) follows(then content) bool {
-	hasGrown := then.Position <= s.point.Position && s.point.Position-then.Position < maxGrowth
-	isKept := then.Run == s.point.Run || s.ledger.hasReached(then.point)
-	isUndiscarded := s.lastDiscard <= then.Discards && then.Discards <= s.ledger.Discards
+	hasGrown := then.Point.Position <= s.point.Position && s.point.Position-then.Point.Position < maxGrowth
+	isKept := then.Point.Run == s.point.Run || s.ledger.hasReached(then.Point)
+	isUndiscarded := !s.lastDiscard.ends(then) && then.Discards <= s.ledger.Discards
 	return hasGrown && isKept && isUndiscarded
 }
 
 // Epoch returns bytes that differ after each loss or discard. They are the same for all relays of a server.
 func (s State) Epoch() []byte {
-	sum := sha256.Sum256(fmt.Append(nil, "epoch", s.ledger.Key, s.point.Run, s.lastDiscard))
+	sum := sha256.Sum256(fmt.Append(nil, "epoch", s.ledger.Key, s.point.Run, s.lastDiscard.Number))
 	return sum[:]
 }
 
 // Receipt returns a receipt for what was stored between Check and this call. A loss in that time counts against it.
-func (s State) Receipt(ctx context.Context) (string, error) {
-	c := content{s.point, s.ledger.Discards}
+// The part must not have arrived before the time earliest.
+func (s State) Receipt(ctx context.Context, earliest time.Time) (string, error) {
+	c := content{s.point, s.ledger.Discards, min(s.began, earliest.UnixMilli())}
 	if s.book.isFile() {
 		now, err := s.book.now(ctx)
 		if err != nil {
 			return "", fmt.Errorf("making a receipt: %w", err)
 		}
-		c.Position = now.Position
+		c.Point.Position = now.Position
 	}
 	return s.ledger.seal(c), nil
 }
@@ -133,12 +139,13 @@ func (b *Book) isFile() bool { return b.opened.Run != 0 }
 
 // content is what a receipt says.
 type content struct {
-	point
+	Point    point
 	Discards uint64
+	Began    int64 // no part of the upload has arrived before this Unix time, in milliseconds
 }
 
 func (l ledger) seal(c content) string {
-	plain, _ := binary.Append(nil, binary.BigEndian, [3]uint64{c.Run, c.Position, c.Discards}) // an array has a fixed size
+	plain, _ := binary.Append(nil, binary.BigEndian, c) // content has a fixed size
 	return base64.RawURLEncoding.EncodeToString(l.cipher().Seal(nil, nil, plain, nil))
 }
 
@@ -151,9 +158,8 @@ func (l ledger) unseal(receipt string) (c content, ok bool) {
 	if err != nil {
 		return content{}, false
 	}
-	var numbers [3]uint64
-	_, err = binary.Decode(plain, binary.BigEndian, &numbers)
-	return content{point{numbers[0], numbers[1]}, numbers[2]}, err == nil
+	_, err = binary.Decode(plain, binary.BigEndian, &c)
+	return c, err == nil
 }
 
 func (l ledger) cipher() cipher.AEAD {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
@@ -67,7 +68,7 @@ func (f *file) restart() {
 	f.must(f.book.Start(f.t.Context()))
 }
 
-func (f *file) discard(mailbox string) { f.must(f.book.Discard(f.t.Context(), mailbox)) }
+func (f *file) discard(mailbox string) { f.must(f.book.Discard(f.t.Context(), mailbox, time.Time{})) }
 
 func (f *file) state() State {
 	s, err := f.book.Check(f.t.Context(), "", []string{"ann"})
@@ -76,7 +77,7 @@ func (f *file) state() State {
 }
 
 func (f *file) receipt() string {
-	receipt, err := f.state().Receipt(f.t.Context())
+	receipt, err := f.state().Receipt(f.t.Context(), time.Now())
 	f.must(err)
 	return receipt
 }
@@ -118,6 +119,27 @@ func TestADiscardConcernsOnlyItsMailbox(t *testing.T) {
 	}
 }
 
+func TestADiscardOfOldMailEndsOnlyTheUploadsThatBeganByThen(t *testing.T) {
+	f := newFile(t)
+	hoursAgo := func(n time.Duration) time.Time { return time.Now().Add(-n * time.Hour) }
+	next := func(shown string, arrived time.Time) string {
+		s, err := f.book.Check(t.Context(), shown, []string{"ann"})
+		f.must(err)
+		receipt, err := s.Receipt(t.Context(), arrived)
+		f.must(err)
+		return receipt
+	}
+	beforeAll := f.receipt()
+	f.discard("ann")
+	early, late := next(next("", hoursAgo(3)), time.Now()), next("", hoursAgo(1))
+	f.must(f.book.Discard(t.Context(), "ann", hoursAgo(2)))
+	f.must(f.book.Discard(t.Context(), "ann", hoursAgo(4)))
+	f.want(beforeAll, ErrLost, "ann")
+	f.want(early, ErrLost, "ann")
+	f.want(late, nil, "ann")
+	f.want(next("", hoursAgo(3)), nil, "ann")
+}
+
 func TestStrangersCannotHideADiscardOrFillTheStore(t *testing.T) {
 	f := newFile(t)
 	old := f.receipt()
@@ -138,8 +160,8 @@ func TestStrangersCannotHideADiscardOrFillTheStore(t *testing.T) {
 	for _, row := range rows {
 		size += len(row.Value)
 	}
-	if size > 66<<10 {
-		t.Errorf("the rows have %d bytes, want at most 66 KiB", size)
+	if size > 130<<10 {
+		t.Errorf("the rows have %d bytes, want at most 130 KiB", size)
 	}
 }
 
@@ -147,7 +169,7 @@ func TestADiscardDuringADepositEndsItsReceipt(t *testing.T) {
 	f := newFile(t)
 	before := f.state()
 	f.discard("ann")
-	receipt, err := before.Receipt(t.Context())
+	receipt, err := before.Receipt(t.Context(), time.Now())
 	f.must(err)
 	f.want(receipt, ErrLost, "ann")
 }

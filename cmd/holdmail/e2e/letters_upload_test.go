@@ -73,6 +73,28 @@ func TestAnUploadOutlastsAKillOfEitherSide(t *testing.T) {
 	}
 }
 
+func TestOnlyARemoveThatMayTakeAPartMakesAnUploadBeginAgain(t *testing.T) {
+	t.Parallel()
+	s, video := newFormSite(t, roomOfTheGuide()...), noiseOf(4_000_000)
+	ben := newPenPal(t).at(t, s.url)
+	shown := func() []string { return strings.Split(strings.TrimSpace(s.ann.must(t, "mailbox", "show")), "\n") }
+	for which, want := range map[string]int{"text": 9, "--older-than=1h": 10, "part": 11, "--older-than=0.001s": 9, "--all": 9} {
+		ben.must(t, "send", string(s.ann.DID), "a text")
+		s.after(3, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) })
+		ben.fails(t, 75, "waits in the outbox", "send", string(s.ann.DID), "the video", "--attach", savedAs(t, "video.mp4", video), "--retry", "0")
+		argument := which
+		if line := slices.Index([]string{"text", "part"}, which); line >= 0 {
+			argument = strings.Fields(shown()[line])[0]
+		}
+		s.ann.must(t, "remove", argument)
+		ben.must(t, "outbox", "--send")
+		if got := len(shown()); got != want {
+			t.Errorf("after remove %s, the mailbox has %d envelopes, want %d", which, got, want)
+		}
+		s.ann.must(t, "remove", "--all")
+	}
+}
+
 func TestOnlyCtrlCKeepsTheOutboxFromFinishingAnUpload(t *testing.T) {
 	t.Parallel()
 	s, video := newFormSite(t, roomOfTheGuide()...), noiseOf(4_000_000)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
@@ -55,7 +56,10 @@ func (r Remove) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.Relay.Discard = true
+	p.Relay.Discard, p.Relay.DiscardBefore = true, p.Before
+	if r.All { // a time that is in the future by any relay's clock
+		p.Relay.DiscardBefore = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
+	}
 	var incomplete error
 	if len(ids) == 0 {
 		onlyList(&p)
