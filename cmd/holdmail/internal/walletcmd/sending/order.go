@@ -15,13 +15,17 @@ import (
 )
 
 // goesBefore reports whether e must be sent before newer. A letter less than half as large may overtake e, because a full
-// mailbox may still have room for it. If e was refused as too large, any smaller letter may.
+// mailbox may still have room for it. If e was refused as too large, any smaller letter may, and so may one that
+// can go in parts while e cannot.
 func (e entry) goesBefore(newer entry) bool {
 	if e.TooLarge {
-		return newer.Size >= e.Size
+		hasAnotherShape := newer.mayGoInParts() && !e.mayGoInParts()
+		return newer.Size >= e.Size && !hasAnotherShape
 	}
 	return newer.Size >= e.Size/2
 }
+
+func (e entry) mayGoInParts() bool { return e.Upload != nil || e.Whole != nil || e.Draft }
 
 // delaysAll reports whether an unsent letter waits for a reason that may affect any letter to this recipient. A size limit
 // or a doubtful refusal may concern one letter only, and a letter that was left to another command has not failed.

@@ -70,6 +70,19 @@ func TestAWaitingEnvelopeGoesInPartsWithoutItsFiles(t *testing.T) {
 	}
 }
 
+func TestAnEnvelopeThatCannotGoInPartsHoldsUpNoLargerOneThatCan(t *testing.T) {
+	u, d := newUploading(t, 1), album("hi", 2)
+	u.answerAll(relayOff)
+	wallettest.WantTemporary(t, u.send(t, Draft{Text: "a text"}), true)
+	wallettest.WantTemporary(t, u.send(t, d), true)
+	u.take()
+	u.answerAll(proxyLimit, 't', 'w')
+	u.read(t)
+	if _, got := u.take(); len(got) != 1 || !got[0].is(d) {
+		t.Errorf("%d messages have arrived, want only the one with the files", len(got))
+	}
+}
+
 func TestAProxyThatCutsLargePostsGetsParts(t *testing.T) {
 	for name, cut := range map[string]func() answer{
 		"with a 502":   func() answer { return relayOff },
