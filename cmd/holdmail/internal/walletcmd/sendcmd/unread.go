@@ -5,12 +5,17 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 )
 
+// pipePatience is how long a send that has ended waits for the first bytes of a pipe. A program that compresses needs
+// longer for them than a send takes, and a pipe may also stay silent for good.
+const pipePatience = time.Second
+
 // warnOfUnreadInput warns if the text is an argument, and standard input has data too. An empty text is the way to say that
-// standard input is not meant. The data may be the next lines of a loop, so this neither reads it nor waits for it.
+// standard input is not meant. The data may be the next lines of a loop, so this does not read it.
 func (s Send) warnOfUnreadInput(input *os.File) {
 	if s.Text == nil || *s.Text == "-" || *s.Text == "" {
 		return
@@ -35,5 +40,8 @@ func hasUnreadData(f *os.File, stat fs.FileInfo) bool {
 		offset, err := f.Seek(0, io.SeekCurrent)
 		return err == nil && offset == 0 && stat.Size() > 0
 	}
-	return stat.Mode()&(fs.ModeNamedPipe|fs.ModeSocket) != 0 && pipeHasData(f)
+	if stat.Mode()&fs.ModeSocket != 0 { // Node.js gives each child a socket, and leaves it open
+		return pipeHasData(f, 0)
+	}
+	return stat.Mode()&fs.ModeNamedPipe != 0 && pipeHasData(f, pipePatience)
 }

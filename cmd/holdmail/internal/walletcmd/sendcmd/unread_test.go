@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
@@ -80,6 +81,17 @@ func TestDataThatArrivesDuringTheSendIsReported(t *testing.T) {
 	u, ben := newUser(t), wallettest.NewAddress(t, relay.URL+"/didcomm")
 	wallettest.WantError(t, contacts.Replace(u.Contacts, contacts.Contact{Name: "ben", DID: ben.DID(), Private: true}), "")
 	wallettest.WantSaid(t, saidWith(t, r, func() error { return Send{"ben", new("hello"), u.MessageFlags}.Run(t.Context()) }), unreadWarning)
+}
+
+func TestTheLookAtAPipeWaitsForItsWriter(t *testing.T) {
+	for _, text := range []string{"the archive", ""} {
+		r, w := pipeWith(t, "")
+		slow := time.AfterFunc(50*time.Millisecond, func() { w.WriteString(text); w.Close() })
+		defer slow.Stop()
+		if got := pipeHasData(r, time.Hour); got != (text != "") {
+			t.Errorf("pipeHasData = %v for a program that writes %q", got, text)
+		}
+	}
 }
 
 func TestAFileBesideATextIsReportedUnlessItIsInUse(t *testing.T) {
