@@ -55,7 +55,7 @@ func (v *visit) run(ctx context.Context, mailbox, after string, wait time.Durati
 		return err
 	}
 	v.withInboxFolder(func() error { return v.inbox.KeepLeft(mailbox, v.left) }) // a failure only repeats downloads
-	if err == nil && wait == 0 {                                                 // --follow takes the parts before they expire
+	if err == nil {
 		v.markRead(ctx)
 	}
 	return err

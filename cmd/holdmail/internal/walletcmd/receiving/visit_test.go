@@ -129,6 +129,37 @@ func TestLeftPartsCountAsRead(t *testing.T) {
 	}
 }
 
+func TestPartsThatAWaitingFetchLeavesCountAsRead(t *testing.T) {
+	r, relay := readerAtRelay(t, 100)
+	parts, _ := r.upload()
+	relay.deposit(parts[0])
+	c := newCollector(t.Context(), newAccount(r.command(t, "").FetchFlags, r.Identity, inbox.Inbox(r.mail())))
+	defer c.senders.close()
+	caller, err := c.connect(t.Context(), relay.url)
+	must(t, err)
+	must(t, c.fetch(t.Context(), caller, c.inbox.Store(), followWait))
+	if got := relay.state(); got.readUpTo != got.mail[0].ID {
+		t.Errorf("the mail is read up to %q, want %q", got.readUpTo, got.mail[0].ID)
+	}
+}
+
+func TestPartsThatAnotherComputerHasTakenGoInSilence(t *testing.T) {
+	desktop, relay := readerAtRelay(t, 100)
+	laptop := desktop.twin()
+	parts, file := desktop.upload()
+	relay.deposit(parts...)
+	desktop.wantFetched(t, "", "")
+	relay.deposit(desktop.letterWith(file))
+	laptop.wantFetched(t, "", "#1 "+scan)
+	desktop.wantFetched(t, "", "")
+	desktop.wantNames(t, "parts/*", 3) // the relay may have lost them instead
+	desktop.wantNames(t, "parts-reported", 0)
+	desktop.age()
+	_, said := desktop.fetch(t, "")
+	wantCount(t, said, "parts", 0)
+	desktop.wantNames(t, "parts/*", 0)
+}
+
 func TestLeftPartsAreNoMailThatWaitsForAnOldAddress(t *testing.T) {
 	atEachRelay(t, 100, func(t *testing.T, r *reader, relay *flakyRelay) {
 		parts, _ := r.upload()
