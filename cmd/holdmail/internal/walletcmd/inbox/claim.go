@@ -122,6 +122,11 @@ func idsOf(files [][]didcrypt.PartLink) [][]string {
 	return ids
 }
 
+// PartIDs returns the ids of the parts that the argument of Claim links to.
+func PartIDs(files [][]didcrypt.PartLink) []string {
+	return slices.Collect(maps.Keys(idsWithout(idsOf(files), nil)))
+}
+
 // partSet has parts by their ids. A part has a number if an older release has shown it as a message.
 type partSet map[string]Entry
 

@@ -91,6 +91,12 @@ func linksIn(attachments []didcrypt.Attachment) (files [][]didcrypt.PartLink) {
 	return files
 }
 
+// PartsIn returns the ids of the parts that the envelope of an entry links to. An envelope that does not open has none.
+func (o *Opener) PartsIn(e inbox.Entry, envelope []byte) []string {
+	opened, _, _ := o.decrypt(e, envelope)
+	return inbox.PartIDs(linksIn(opened.Message.Attachments))
+}
+
 // claim has a letter claim its parts. It returns the parts of the attachments that have some, by their index.
 func (o *Opener) claim(e inbox.Entry, attachments []didcrypt.Attachment) (map[int]*Parts, error) {
 	files := linksIn(attachments)

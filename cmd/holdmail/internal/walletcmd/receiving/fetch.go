@@ -283,7 +283,9 @@ func (s *sorter) Save(m client.Message) error {
 	case err != nil:
 		return err
 	case isListed:
-	case !s.keepAll && !awaitsLetter && (s.unsorted == nil || s.isBasic(e, m.Envelope, isNew)):
+	case s.keepAll || awaitsLetter || (!isPart && s.visit.holds(e, m.Envelope)):
+		s.hasKept = true
+	case s.unsorted == nil || s.isBasic(e, m.Envelope, isNew):
 		s.visit.forget(m)
 		s.removed++
 		return nil

@@ -161,8 +161,7 @@ func (g *gatherer) lastRefusal(relay *client.Client) time.Time {
 // offer lets the new letters claim, and then the earlier ones that seen returns. It returns the parts that stay loose, also
 // with an error. lacking is the argument of review, or nil.
 func (g *gatherer) offer(ctx context.Context, loose inbox.LooseParts, seen func() ([]inbox.Entry, error), lacking map[string]string) (inbox.LooseParts, error) {
-	book, _ := g.flags.ReadBook() // the display warns of the error
-	opener := wallet.OfflineOpener(g.owner, g.inbox, book)
+	opener := g.offlineOpener()
 	opener.Lacks = func(letter inbox.Entry, part string) {
 		if _, isAsked := lacking[part]; isAsked {
 			lacking[part] = letter.ID
@@ -170,6 +169,11 @@ func (g *gatherer) offer(ctx context.Context, loose inbox.LooseParts, seen func(
 	}
 	err := g.claimAll(ctx, opener, seen)
 	return slices.DeleteFunc(loose, func(p inbox.LoosePart) bool { return !g.inbox.IsLoose(p.ID) }), err
+}
+
+func (a account) offlineOpener() *letter.Opener {
+	book, _ := a.flags.ReadBook() // the display warns of the error
+	return wallet.OfflineOpener(a.owner, a.inbox, book)
 }
 
 func (g *gatherer) claimAll(ctx context.Context, opener *letter.Opener, seen func() ([]inbox.Entry, error)) error {

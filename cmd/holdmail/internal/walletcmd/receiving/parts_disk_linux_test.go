@@ -38,7 +38,7 @@ func TestAtTheBoundPartsStayAtTheRelayUntilTheirLetterComes(t *testing.T) {
 	relay.want(t, 3, 2)
 	relay.deposit(r.letterWith(file))
 	r.wantFetched(t, "", "#2 "+scan)
-	relay.want(t, 3, 0)
+	relay.want(t, 4, 0) // the letter waits for its parts, and so comes twice
 }
 
 func TestOnAFullDiskATextPassesThePartsBeforeIt(t *testing.T) {
@@ -86,4 +86,23 @@ func TestDroppedPartsAreTakenOnceThereIsRoom(t *testing.T) {
 	r.wantFetched(t, "", "")
 	relay.want(t, 3, 0)
 	r.wantNames(t, "parts/*", 3)
+}
+
+func TestAMessageStaysAtTheRelayWithThePartsThatDoNotFit(t *testing.T) {
+	atEachRelay(t, 10_000, func(t *testing.T, laptop *reader, relay *flakyRelay) {
+		desktop := laptop.twin()
+		laptop.onDisk("1m")
+		parts, letter, content := laptop.video()
+		relay.deposit(append(parts, letter, laptop.text("hello"))...)
+		for _, want := range []string{"#1 it is incomplete, with 4 of 4 parts missing #2", ""} {
+			stdout, _ := wallettest.Printed(t, func() error { laptop.command(t, "--json").print(t.Context()); return nil })
+			if got := filesIn(t, stdout); got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		}
+		desktop.wantFetched(t, "", "#1 "+content)
+		relay.change(func() { relay.served = nil })
+		laptop.wantFetched(t, "", "")
+		relay.want(t, 0, 0)
+	})
 }

@@ -101,9 +101,11 @@ func (v *visit) due() (claimed, due []inbox.LeftPart, err error) {
 	}
 	var waiting []inbox.LeftPart
 	for _, p := range v.left.Parts {
-		if isClaimed[p.ID] {
+		switch {
+		case v.held[p.ID]:
+		case isClaimed[p.ID]:
 			claimed = append(claimed, p)
-		} else {
+		default:
 			waiting = append(waiting, p)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
 )
 
 const (
@@ -23,12 +24,15 @@ const (
 // computer which gets the letter can get all of them. It needs further passes over the mailbox only for parts.
 type visit struct {
 	collector
-	relay  *client.Client
-	sorter *sorter
-	left   inbox.Left
+	relay   *client.Client
+	sorter  *sorter
+	left    inbox.Left
+	offline *letter.Opener // nil before its first use
 
 	places     map[string]int    // the index in left.Parts of each of the relay's ids
 	seen       map[string]bool   // the relay's ids of the parts in the last pass
+	atRelay    map[string]bool   // the ids of the parts before the present message of a pass
+	held       map[string]bool   // the ids of the parts whose letter the last pass has left at the relay
 	room       int64             // one sender's share in bytes, or 0 if the relay cannot skip, and no part may stay
 	isMistaken bool              // the last pass has skipped a message that is not the saved one
 	isFull     bool              // the disk has no room for further parts
@@ -101,8 +105,12 @@ func (v *visit) fetchMail(ctx context.Context, after string, wait time.Duration)
 func (v *visit) pass(ctx context.Context, after string, wait time.Duration) error {
 	var saved []string
 	v.places, v.seen, v.room, v.isMistaken = map[string]int{}, map[string]bool{}, 0, false
+	v.atRelay, v.held = map[string]bool{}, map[string]bool{}
 	for i, p := range v.left.Parts {
 		v.places[p.RelayID] = i
+		if after != "" {
+			v.atRelay[p.ID] = true
+		}
 		if after == "" && !v.wanted[p.ID] {
 			saved = append(saved, p.RelayID)
 		}
@@ -124,7 +132,7 @@ func (v *visit) isSkipped(m client.Message) bool {
 		return false
 	}
 	if v.left.Parts[i].Received.Equal(m.Received) {
-		v.seen[m.ID] = true
+		v.seen[m.ID], v.atRelay[v.left.Parts[i].ID] = true, true
 	} else { // a relay that has gone back to an earlier state uses its ids again
 		v.left.Parts[i].ID, v.isMistaken = "", true
 	}
@@ -148,7 +156,32 @@ func (v *visit) list(e inbox.Entry, m client.Message) bool {
 	default:
 		return false
 	}
-	v.seen[m.ID] = true
+	v.seen[m.ID], v.atRelay[e.ID] = true, true
+	return true
+}
+
+// holds reports whether a letter links to a part that the relay has, and the inbox lacks. It then stays there with all its
+// parts, so that another computer can get the whole file.
+func (v *visit) holds(e inbox.Entry, envelope string) bool {
+	if len(v.atRelay) == 0 {
+		return false
+	}
+	if v.offline == nil {
+		v.offline = v.offlineOpener()
+	}
+	ids := slices.DeleteFunc(v.offline.PartsIn(e, []byte(envelope)), func(id string) bool { return !v.atRelay[id] })
+	if len(ids) == 0 {
+		return false
+	}
+	v.sorter.Sync() // the pickup reports the error
+	lacking := slices.DeleteFunc(slices.Clone(ids), v.inbox.IsLoose)
+	isClaimed, _ := v.inbox.Claimed() // release reports the error
+	if !slices.ContainsFunc(lacking, func(id string) bool { return !isClaimed[id] }) {
+		return false
+	}
+	for _, id := range ids {
+		v.held[id] = true
+	}
 	return true
 }
 
