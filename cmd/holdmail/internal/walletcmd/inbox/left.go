@@ -17,6 +17,8 @@ const (
 	leftFolder = "left"
 	// takenFile lists the loose parts that this computer has removed from a relay.
 	takenFile = "parts-taken"
+	// goneFile lists the loose parts that were left at a relay, and have gone from there.
+	goneFile = "parts-gone"
 )
 
 // Left is what this computer has left in one mailbox. Losing it only repeats downloads.
@@ -68,23 +70,48 @@ func (in Inbox) Take(parts []LeftPart) ([]LeftPart, error) {
 	if len(parts) == 0 {
 		return nil, nil
 	}
-	taken, err := in.taken()
-	if err != nil {
+	if err := paths.SyncFolder(in.PartsFolder()); err != nil {
 		return nil, err
 	}
+	return parts, in.addTo(takenFile, parts)
+}
+
+// NoteGone records that parts have gone from the relay at which they were left.
+func (in Inbox) NoteGone(parts []LeftPart) error {
+	if !slices.ContainsFunc(parts, func(p LeftPart) bool { return in.IsLoose(p.ID) }) {
+		return nil
+	}
+	defer in.lockLoose()()
+	return in.addTo(goneFile, parts)
+}
+
+// Awaited returns the parts without those that have gone from their relay, unless this computer has taken them. Their
+// letter has most likely gone with them, to another computer.
+func (in Inbox) Awaited(parts LooseParts) LooseParts {
+	if len(parts) == 0 {
+		return nil
+	}
+	isGone, _ := in.idsIn(goneFile) // after a failure, the owner is only told without need
+	isTaken, _ := in.idsIn(takenFile)
+	return slices.DeleteFunc(slices.Clone(parts), func(p LoosePart) bool { return isGone[p.ID] && !isTaken[p.ID] })
+}
+
+// addTo adds parts to a list of ids, and removes those from it that are not loose.
+func (in Inbox) addTo(list string, parts []LeftPart) error {
+	ids, err := in.idsIn(list)
+	if err != nil {
+		return err
+	}
 	for _, p := range parts {
-		taken[p.ID] = true
+		ids[p.ID] = true
 	}
 	var lines []byte
-	for id := range taken {
+	for id := range ids {
 		if in.IsLoose(id) {
 			lines = append(lines, id+"\n"...)
 		}
 	}
-	if err := paths.SyncFolder(in.PartsFolder()); err != nil {
-		return nil, err
-	}
-	return parts, owned.ReplaceFile(in.path(takenFile), lines)
+	return owned.ReplaceFile(in.path(list), lines)
 }
 
 // Drop is like RemoveLoose for parts that a fetch has seen at a relay. It spares those that another command has taken from there.
@@ -93,15 +120,15 @@ func (in Inbox) Drop(parts LooseParts) (dropped LooseParts, err error) {
 		return nil, nil
 	}
 	defer in.lockLoose()()
-	taken, err := in.taken()
+	taken, err := in.idsIn(takenFile)
 	if err != nil {
 		return nil, err
 	}
 	return in.RemoveLoose(slices.DeleteFunc(slices.Clone(parts), func(p LoosePart) bool { return taken[p.ID] }))
 }
 
-func (in Inbox) taken() (map[string]bool, error) {
-	text, err := os.ReadFile(in.path(takenFile))
+func (in Inbox) idsIn(list string) (map[string]bool, error) {
+	text, err := os.ReadFile(in.path(list))
 	if err != nil && !os.IsNotExist(err) {
 		return nil, err
 	}
@@ -112,7 +139,7 @@ func (in Inbox) taken() (map[string]bool, error) {
 	return ids, nil
 }
 
-// lockLoose keeps Take and Drop apart, if the disk has locks.
+// lockLoose keeps Take, NoteGone and Drop apart, if the disk has locks.
 func (in Inbox) lockLoose() (unlock func()) {
 	lock, err := filelock.OpenFolder(in.PartsFolder())
 	if err != nil {

@@ -72,7 +72,7 @@ func (g *gatherer) sortLoose(ctx context.Context, drained time.Time) error {
 	}
 	old := countOld(loose, drained, g.roomFor(loose))
 	_, err = g.removeOld(loose[:old])
-	g.tellOfLoose(loose[old:])
+	g.tellOfLoose(g.inbox.Awaited(loose[old:]))
 	return err
 }
 
@@ -251,8 +251,8 @@ func surplus(loose inbox.LooseParts, atRelay map[string]bool, room int64) (parts
 
 func (g *gatherer) removeOld(parts inbox.LooseParts) (removed inbox.LooseParts, err error) {
 	removed, err = g.inbox.RemoveLoose(parts)
-	if len(removed) > 0 {
-		g.Warnings.Warn("removed %s of parts of files from %s, because their message has not come in a week", removed.Size(), g.inbox.PartsFolder())
+	if awaited := g.inbox.Awaited(removed); len(awaited) > 0 {
+		g.Warnings.Warn("removed %s of parts of files from %s, because their message has not come in a week", awaited.Size(), g.inbox.PartsFolder())
 	}
 	return removed, err
 }

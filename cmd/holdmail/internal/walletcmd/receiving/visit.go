@@ -118,10 +118,12 @@ func (v *visit) pass(ctx context.Context, after string, wait time.Duration) erro
 	relay := v.relay.WithSaved(saved, func(room int64) { v.room = room })
 	v.sorter.begin(after)
 	err := v.fetchAnswers(ctx, *relay, v.sorter, wait)
-	sawAll := err == nil && after == ""
-	v.left.Parts = slices.DeleteFunc(v.left.Parts, func(p inbox.LeftPart) bool {
-		return p.ID == "" || (sawAll && !v.seen[p.RelayID]) // another computer has taken it
-	})
+	v.left.Parts = slices.DeleteFunc(v.left.Parts, func(p inbox.LeftPart) bool { return p.ID == "" })
+	if err == nil && after == "" && slices.ContainsFunc(v.left.Parts, v.isUnseen) { // another computer has taken them
+		gone := slices.DeleteFunc(slices.Clone(v.left.Parts), func(p inbox.LeftPart) bool { return v.seen[p.RelayID] })
+		v.withInbox(func() error { return v.inbox.NoteGone(gone) }) // after a failure, the owner is only told without need
+		v.left.Parts = slices.DeleteFunc(v.left.Parts, v.isUnseen)
+	}
 	return err
 }
 
