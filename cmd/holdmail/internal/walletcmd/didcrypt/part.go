@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"github.com/holdmail/holdmail/appliance/did"
 )
 
@@ -24,10 +26,17 @@ func SealPart(file string, number, count int, piece []byte, to did.Party) ([]byt
 // IsPart reports whether the header of an envelope says that it carries a part of a file, and no message of its own. It
 // decrypts nothing, and stops reading after the header.
 func IsPart(envelope io.Reader) bool {
+	isPart, _ := MarksOf(envelope)
+	return isPart
+}
+
+// MarksOf is like IsPart, and also reports whether the header has the member that Repeats reads.
+func MarksOf(envelope io.Reader) (isPart, mayRepeat bool) {
 	h, err := decodeHeader[struct {
-		IsPart bool `json:"holdmail_part"`
+		IsPart  bool           `json:"holdmail_part"`
+		Repeats jsontext.Value `json:"holdmail_repeats"`
 	}](protectedOf(envelope))
-	return err == nil && h.IsPart
+	return err == nil && h.IsPart, err == nil && h.Repeats != nil
 }
 
 // PartLink names the envelope that carries one part of a file.

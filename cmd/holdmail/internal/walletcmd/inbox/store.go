@@ -27,26 +27,26 @@ func (in Inbox) Store() *Store {
 }
 
 // Store is a pickup.Store that saves envelopes as new entries. It gives each a file, with the time at which it arrived at
-// the relay. It saves a part as a loose part instead. It is not safe for concurrent use.
+// the relay. It saves a part as a loose part instead, and a repeat for SortOutRepeats. It is not safe for concurrent use.
 type Store struct {
 	// Guard runs each write to the inbox, or refuses it with an error.
 	Guard func(write func() error) error
 	// TakesPart, unless it is nil, reports whether a part that the inbox lacks is to be saved.
 	TakesPart func(id string) bool
 
-	inbox    Inbox
-	shown    record          // as it was at the first message
-	added    map[string]bool // ids; nil before the first message
-	claimed  claimedIDs      // as it was at the last part
-	parts    map[string]bool // the ids of the parts that have come
-	hasParts bool            // a part has come that no letter has claimed
-	used     bool
-	batch    batch
-	written  int       // files since the last Sync
-	last     time.Time // of the last file
-	unsure   bool      // a name may not be on the disk yet
-	failed   error     // of the first write; the envelopes that stay in batch must not be acknowledged
-	damaged  error     // of a sync of names; no envelope may be acknowledged
+	inbox   Inbox
+	shown   record          // as it was at the first message
+	added   map[string]bool // ids; nil before the first message
+	claimed claimedIDs      // as it was at the last part
+	parts   map[string]bool // the ids of the parts that have come
+	folders map[string]bool // those other than new/ for which an envelope has come
+	used    bool
+	batch   batch
+	written int       // files since the last Sync
+	last    time.Time // of the last file
+	unsure  bool      // a name may not be on the disk yet
+	failed  error     // of the first write; the envelopes that stay in batch must not be acknowledged
+	damaged error     // of a sync of names; no envelope may be acknowledged
 }
 
 // Used reports whether the Store has saved an envelope that the inbox did not have.
@@ -73,11 +73,12 @@ func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
 		return Entry{}, false, err
 	}
 	e.ID = idOf(m.Envelope)
-	if s.shown.has(e.ID) || s.added[e.ID] || s.hasOriginalOf(m.Envelope) {
+	if s.shown.has(e.ID) || s.added[e.ID] {
 		return e, false, nil
 	}
 	folder, arrival := s.inbox.path(newFolder), s.arrival
-	if didcrypt.IsPart(strings.NewReader(m.Envelope)) {
+	isPart, mayRepeat := didcrypt.MarksOf(strings.NewReader(m.Envelope))
+	if isPart {
 		s.parts[e.ID] = true
 		if err := s.claimed.update(s.inbox); err != nil || s.claimed.has[e.ID] {
 			return e, false, err
@@ -87,8 +88,11 @@ func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
 		} else if s.TakesPart != nil && !s.TakesPart(e.ID) {
 			return e, false, nil
 		}
-		s.hasParts = true
 		folder, arrival = s.inbox.PartsFolder(), func(client.Message) time.Time { return time.Now() }
+		s.folders[folder] = true
+	} else if mayRepeat {
+		folder = s.inbox.path(repeatsFolder)
+		s.folders[folder] = true
 	}
 	s.unsure = true // also if another process has written the file
 	if stat, err := os.Lstat(filepath.Join(folder, e.ID)); err == nil && stat.Mode().IsRegular() && stat.Size() == int64(len(m.Envelope)) {
@@ -130,8 +134,8 @@ func (s *Store) Sync() error {
 
 func (s *Store) writeBatch() error {
 	err := owned.MakeFolder(s.inbox.path(newFolder))
-	if err == nil && s.hasParts {
-		err = owned.MakeFolder(s.inbox.PartsFolder())
+	for folder := range s.folders {
+		err = cmp.Or(err, owned.MakeFolder(folder))
 	}
 	if err == nil {
 		s.written += len(s.batch)
@@ -144,8 +148,8 @@ func (s *Store) writeBatch() error {
 
 // syncNames makes the names of the saved envelopes durable.
 func (s *Store) syncNames() error {
-	if s.hasParts {
-		if err := paths.SyncFolder(s.inbox.PartsFolder()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	for folder := range s.folders {
+		if err := paths.SyncFolder(folder); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
@@ -162,7 +166,7 @@ func (s *Store) begin() error {
 	if err != nil {
 		return err
 	}
-	s.shown, s.added, s.parts = recorded, map[string]bool{}, map[string]bool{}
+	s.shown, s.added, s.parts, s.folders = recorded, map[string]bool{}, map[string]bool{}, map[string]bool{}
 	return nil
 }
 

@@ -41,7 +41,7 @@ func (in Inbox) UnsavedIDs() map[string]bool {
 func (in Inbox) HasNew() bool {
 	waiting, _ := in.waiting() // a folder that cannot be read has nothing to show
 	marks, _ := in.retryMarks()
-	return len(waiting) > 0 || len(marks) > 0
+	return len(waiting) > 0 || len(marks) > 0 || in.HasRepeats()
 }
 
 // Unopened returns the entries in seen/ that have the mark Retry, by their numbers. It removes that mark of deleted messages.
