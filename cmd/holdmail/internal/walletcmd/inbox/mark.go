@@ -80,9 +80,13 @@ func (in Inbox) markWith(e Entry, m Mark, content string) error {
 	if err != nil {
 		return err
 	}
-	f.WriteString(content) // it only saves work, so a mark that a full disk or a crash has left empty counts too
+	_, err = f.WriteString(content)
 	f.Close()
-	return nil
+	if err != nil && content == completedText { // read --after would pass over an empty mark
+		in.Unmark(e, m)
+		return err
+	}
+	return nil // other content only saves work, so a mark that a full disk or a crash has left empty counts too
 }
 
 // Unmark removes a mark of an entry, which may lack it.

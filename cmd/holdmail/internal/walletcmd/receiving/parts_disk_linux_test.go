@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/disktest"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
@@ -105,4 +106,17 @@ func TestAMessageStaysAtTheRelayWithThePartsThatDoNotFit(t *testing.T) {
 		laptop.wantFetched(t, "", "")
 		relay.want(t, 0, 0)
 	})
+}
+
+func TestAFileThatIsCompletedOnAFullDiskIsPrintedAgain(t *testing.T) {
+	r := newReader(t)
+	resize := r.onDisk("1m")
+	parts, file := r.upload()
+	r.save(parts[0], r.letterWith(file))
+	r.read(t, "")
+	r.save(parts[1:]...)
+	disktest.Fill(t, r.mail())
+	wallettest.Printed(t, func() error { (&gatherer{account: r.account(t)}).gather(t.Context(), time.Time{}); return nil })
+	resize("2m")
+	r.wantFiles(t, "--after 1", "#1 "+scan)
 }

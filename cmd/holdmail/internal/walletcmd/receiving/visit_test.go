@@ -34,6 +34,10 @@ func (r *reader) ageLeft(relay *flakyRelay, d time.Duration) {
 	must(r.t, in.KeepLeft(mailbox, left))
 }
 
+func (r *reader) account(t *testing.T) account {
+	return newAccount(r.command(t, "").FetchFlags, r.Identity, inbox.Inbox(r.mail()))
+}
+
 func (r *reader) text(text string) string { return string(r.seal(nil, text)) }
 
 func (r *reader) wantFetched(t *testing.T, arguments, want string) {
@@ -133,7 +137,7 @@ func TestPartsThatAWaitingFetchLeavesCountAsRead(t *testing.T) {
 	r, relay := readerAtRelay(t, 100)
 	parts, _ := r.upload()
 	relay.deposit(parts[0])
-	c := newCollector(t.Context(), newAccount(r.command(t, "").FetchFlags, r.Identity, inbox.Inbox(r.mail())))
+	c := newCollector(t.Context(), r.account(t))
 	defer c.senders.close()
 	caller, err := c.connect(t.Context(), relay.url)
 	must(t, err)
