@@ -57,8 +57,8 @@ func (s *Store) Reset() {
 	*s = Store{Guard: s.Guard, TakesPart: s.TakesPart, inbox: s.inbox, used: s.used}
 }
 
-// PartOf reports whether an entry of Add is a part, and whether a letter had claimed that.
-func (s *Store) PartOf(e Entry) (isPart, isClaimed bool) { return s.parts[e.ID], s.claimed.has[e.ID] }
+// IsPart reports whether an entry of Add is a part.
+func (s *Store) IsPart(e Entry) bool { return s.parts[e.ID] }
 
 // Save implements pickup.Store.
 func (s *Store) Save(m client.Message) error {

@@ -278,17 +278,15 @@ func (s *sorter) Save(m client.Message) error {
 		return s.leave(m)
 	}
 	e, isNew, err := s.store.Add(m)
-	isPart, isClaimed := s.store.PartOf(e)
-	awaitsLetter := isPart && !isClaimed
-	isListed := (awaitsLetter || (isPart && s.keepAll)) && s.visit.list(e, m)
+	isPart := s.store.IsPart(e)
+	isListed := isPart && s.visit.list(e, m)
 	switch {
 	case err != nil:
 		return err
 	case isListed:
-	case s.keepAll || awaitsLetter || (!isPart && s.visit.holds(e, m.Envelope)):
+	case s.keepAll || isPart || s.visit.holds(e, m.Envelope):
 		s.hasKept = true
 	case s.unsorted == nil || s.isBasic(e, m.Envelope, isNew):
-		s.visit.forget(m)
 		s.removed++
 		return nil
 	default:

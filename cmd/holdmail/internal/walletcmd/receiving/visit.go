@@ -187,13 +187,6 @@ func (v *visit) holds(e inbox.Entry, envelope string) bool {
 	return true
 }
 
-// forget removes a message that is to be acknowledged from the list.
-func (v *visit) forget(m client.Message) {
-	if i, isLeft := v.places[m.ID]; isLeft {
-		v.left.Parts[i].ID = ""
-	}
-}
-
 // isUnseen reports whether the last pass has not shown that a part is at the relay. Its id may then be another message's.
 func (v *visit) isUnseen(p inbox.LeftPart) bool { return !v.seen[p.RelayID] }
 
