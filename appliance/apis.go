@@ -45,10 +45,12 @@ func (a *Appliance) newRouter(budgets *admission.Admission) http.Handler {
 		return invitation.WithShortLinks(c.BasePath, tables, named, links)
 	}
 	unnamedHooks := hooks("") // only those who know a hook or the token get an answer
+	unnamed := mail("", nil)  // a form would show whose relay this is
 	sides := onionprivacy.Sides{
 		OwnNetwork:   named,
 		Tor:          own,
-		Internet:     router(append(onionprivacy.ForInternet(mail("", nil)), unnamedHooks)), // a form would show whose relay this is
+		Internet:     router(append(onionprivacy.ForInternet(unnamed), unnamedHooks)),
+		ForeignPage:  router(append(onionprivacy.ForForeignPage(unnamed), unnamedHooks)),
 		OnionName:    cmp.Or(c.OnionName, onionOfGateway(c)),
 		ClientHeader: c.ForwardingHeader,
 	}

@@ -75,6 +75,18 @@ func TestTheInternetReachesOnlyHealthAndWebhooksOfAPrivateOnion(t *testing.T) {
 	}
 }
 
+func TestABrowserAtHomeIsNotToldToEndTheHiding(t *testing.T) {
+	r, _, _ := onionRelay(t, func(*config.Config) {})
+	const path, origin = "/api/v1/didcomm-endpoint", "https://news.example"
+	got := r.ask("GET", path, "", "Origin", origin)
+	if !strings.Contains(got, "by its IP address") || strings.Contains(got, "HOLDMAIL_") || strings.Contains(got, testOnion) {
+		t.Errorf("a page at home gets %s, want another way to call the relay, and neither a setting nor the onion name", got)
+	}
+	if got := r.ask("GET", path, "", "Origin", origin, "X-Forwarded-For", "203.0.113.9"); !strings.Contains(got, "HOLDMAIL_PUBLIC_URL") {
+		t.Errorf("a page on the Internet gets %s, want the setting for a public address", got)
+	}
+}
+
 func TestTheInternetGetsOnePageForAllLinksOfAPrivateOnion(t *testing.T) {
 	owner, err := identity.NewAddress(onionEndpoint)
 	if err != nil {

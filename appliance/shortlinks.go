@@ -84,6 +84,7 @@ func (a *Appliance) shortLinks(charge api.Charger) http.Handler {
 	if addresses.OnionIsPrivate(c) {
 		sides.Internet = leadingTo(nil)
 	}
+	sides.ForeignPage = sides.Internet
 	if status.KindOf(c.PublicURL) == status.Onion && c.Onion.Listen == "" { // Tor comes through a gateway, which may drop Host
 		sides.OwnNetwork = sides.Tor
 	}

@@ -12,24 +12,25 @@ import (
 	"github.com/holdmail/holdmail/appliance/request"
 )
 
-// Sides passes each request to the handler for the side that it comes from. What a page from the Internet makes a browser
-// send comes from the Internet. request.Identify must have run.
+// Sides passes each request to the handler for the side that it comes from. request.Identify must have run.
 type Sides struct {
 	OwnNetwork, Tor, Internet http.Handler
+	// ForeignPage gets what a page from the Internet may have made a browser at home send. It must show no more than Internet.
+	ForeignPage http.Handler
 
 	OnionName    string // of the relay; may be ""
 	ClientHeader string // a header in which proxies name their client, besides the usual ones
 }
 
-// ServeHTTP calls one of the three handlers.
+// ServeHTTP calls one of the handlers.
 func (s Sides) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	switch {
+	switch fromTor := request.Of(r).Source.Onion; {
+	case !fromTor && s.fromInternet(r):
+		s.Internet.ServeHTTP(w, r)
 	case s.fromForeignPage(r): // a page can also call a listener for Tor that is a port
-		s.Internet.ServeHTTP(w, r)
-	case request.Of(r).Source.Onion:
+		s.ForeignPage.ServeHTTP(w, r)
+	case fromTor:
 		s.Tor.ServeHTTP(w, r)
-	case s.fromInternet(r):
-		s.Internet.ServeHTTP(w, r)
 	case s.OnionName != "" && strings.EqualFold(hostOf(r), s.OnionName): // Tor forwards to the plain port
 		s.Tor.ServeHTTP(w, r)
 	default:

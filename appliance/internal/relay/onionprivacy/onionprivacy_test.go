@@ -17,11 +17,11 @@ import (
 )
 
 func TestEachClientReachesItsSide(t *testing.T) {
-	const own, tor, internet, loopback = "own network", "Tor", "Internet", "127.0.0.1:1"
+	const own, tor, internet, page, loopback = "own network", "Tor", "Internet", "foreign page", "127.0.0.1:1"
 	say := func(text string) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, text) })
 	}
-	sides := Sides{OwnNetwork: say(own), Tor: say(tor), Internet: say(internet), OnionName: "name.onion", ClientHeader: "x-visitor"}
+	sides := Sides{OwnNetwork: say(own), Tor: say(tor), Internet: say(internet), ForeignPage: say(page), OnionName: "name.onion", ClientHeader: "x-visitor"}
 	for _, tt := range []struct {
 		name, peer, local, host, header, want string
 		onion                                 bool
@@ -48,14 +48,15 @@ func TestEachClientReachesItsSide(t *testing.T) {
 		{name: "a cookie", peer: loopback, header: "Cookie: 12.0.0.9", want: own},
 		{name: "the listener for Tor", peer: "@", onion: true, host: "11.0.0.5", header: "X-Forwarded-For: 12.0.0.9", want: tor},
 		{name: "Tor at the plain port", peer: loopback, host: "NAME.onion:80", want: tor},
-		{name: "a foreign page", peer: loopback, host: "127.0.0.1:4236", header: "Origin: https://news.example", want: internet},
-		{name: "a page at a public IP address", peer: loopback, host: "pi.lan", header: "Origin: http://12.0.0.9", want: internet},
-		{name: "a page of another onion", peer: loopback, host: "pi.lan", header: "Origin: http://other.onion", want: internet},
-		{name: "a page without an origin", peer: loopback, host: "pi.lan", header: "Origin: null", want: internet},
-		{name: "a foreign page at the listener for Tor", peer: loopback, onion: true, host: "127.0.0.1:4237", header: "Origin: https://news.example", want: internet},
-		{name: "a rebound domain", peer: loopback, host: "news.example:4236", header: "User-Agent: Mozilla/5.0", want: internet},
-		{name: "a rebound domain that posts", peer: loopback, host: "news.example", header: "Origin: http://news.example", want: internet},
-		{name: "a rebound domain that poses as curl", peer: loopback, host: "news.example", header: "User-Agent: curl\nAccept-Language: \nX-Forwarded-Proto: https", want: internet},
+		{name: "a foreign page", peer: loopback, host: "127.0.0.1:4236", header: "Origin: https://news.example", want: page},
+		{name: "a page in a browser on the Internet", peer: "12.0.0.9:1", header: "Origin: https://news.example", want: internet},
+		{name: "a page at a public IP address", peer: loopback, host: "pi.lan", header: "Origin: http://12.0.0.9", want: page},
+		{name: "a page of another onion", peer: loopback, host: "pi.lan", header: "Origin: http://other.onion", want: page},
+		{name: "a page without an origin", peer: loopback, host: "pi.lan", header: "Origin: null", want: page},
+		{name: "a foreign page at the listener for Tor", peer: loopback, onion: true, host: "127.0.0.1:4237", header: "Origin: https://news.example", want: page},
+		{name: "a rebound domain", peer: loopback, host: "news.example:4236", header: "User-Agent: Mozilla/5.0", want: page},
+		{name: "a rebound domain that posts", peer: loopback, host: "news.example", header: "Origin: http://news.example", want: page},
+		{name: "a rebound domain that poses as curl", peer: loopback, host: "news.example", header: "User-Agent: curl\nAccept-Language: \nX-Forwarded-Proto: https", want: page},
 		{name: "Node at a domain", peer: loopback, host: "pi.example.org", header: "Accept-Language: *\nSec-Fetch-Mode: cors", want: own},
 		{name: "a browser at a local name", peer: loopback, host: "pi.lan:4236", header: "User-Agent: Mozilla/5.0", want: own},
 		{name: "a wallet's page on this machine", peer: loopback, host: "pi.example.org", header: "Origin: http://localhost:4228\nUser-Agent: Mozilla/5.0", want: own},
