@@ -4,16 +4,19 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/hooks/doubt"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
 // A script that gets pushes usually deploys them, so the retry of an old push would undo a newer one. If the hook has no
-// order, a failed push is therefore superseded once the script has accepted later pushes to all of its refs.
+// order, a failed push is therefore superseded once the script has accepted later pushes to all of its refs. If only some of
+// them have moved, it is set aside, because the others may still need it.
 
 // push identifies the push that a delivery reports. It has no refs for any other event.
 type push struct {
@@ -30,6 +33,8 @@ func (s refSet) without(other refSet) refSet {
 		return found
 	})
 }
+
+func (s refSet) overlaps(other refSet) bool { return len(s.without(other)) < len(s) }
 
 // pushOf returns the push of a delivery. It reads the request only once.
 func (p *Pull) pushOf(d *pending) push {
@@ -72,6 +77,9 @@ type openPush struct {
 	current    refSet // the refs to which the script has accepted no later push
 }
 
+// isOutdated reports whether a run of the push could undo a later one.
+func (o *openPush) isOutdated() bool { return len(o.current) < len(o.refs) }
+
 // openPushes has the open pushes of a queue, by their ids. It is rebuilt from the log, and never saved.
 type openPushes map[[sha256.Size]byte]*openPush
 
@@ -98,10 +106,8 @@ func (all openPushes) accept(e *journal.Entry, p push) (outdated []*openPush) {
 		return nil
 	}
 	for _, o := range all {
-		if o.first >= number || len(o.refs.without(p.refs)) == len(o.refs) {
-			continue
-		}
-		if o.current = o.current.without(p.refs); len(o.current) == 0 {
+		if o.first < number && o.refs.overlaps(p.refs) {
+			o.current = o.current.without(p.refs)
 			outdated = append(outdated, o)
 		}
 	}
@@ -154,7 +160,7 @@ func (p *Pull) addLogged(q *targetQueue, d *pending) {
 	}
 }
 
-// notePush records the saved result of a try. If the script has accepted a push, it supersedes those that are outdated now.
+// notePush records the saved result of a try. If the script has accepted a push, it withholds those that are outdated now.
 func (p *Pull) notePush(q *targetQueue, d *pending, state journal.State) {
 	if !p.isDeploy(q, d) {
 		return
@@ -166,45 +172,55 @@ func (p *Pull) notePush(q *targetQueue, d *pending, state journal.State) {
 	for _, o := range p.openPushesOf(q).accept(&d.entry, p.pushOf(d)) {
 		for id, number := range o.deliveries {
 			if old := p.current(&pending{entry: journal.Entry{ID: id, Number: number}}); old != nil {
-				p.supersedePush(old, q.to)
+				p.withholdPush(old, q.to, o)
 			}
 		}
 	}
 }
 
-// checkPush supersedes a delivery that is about to run if its push is outdated, as a replay or a resend can be. The owner's
+// checkPush withholds a delivery that is about to run if its push is outdated, as a replay or a resend can be. The owner's
 // replay by id runs.
 func (p *Pull) checkPush(q *targetQueue, d *pending) {
 	if t := d.target(q.to); t == nil || !p.isDeploy(q, d) || t.Chosen {
 		return
 	}
-	if o := p.openPushesOf(q)[p.pushOf(d).id]; o != nil && len(o.current) == 0 {
-		p.supersedePush(d, q.to)
+	if o := p.openPushesOf(q)[p.pushOf(d).id]; o != nil && o.isOutdated() {
+		p.withholdPush(d, q.to, o)
 	}
 }
 
-// supersedePush marks an outdated delivery as superseded if it waits for a target or has failed there. A replay by id gets
-// one try first, and a wrong signature stays a failure.
-func (p *Pull) supersedePush(d *pending, to string) {
+// withholdPush ends the tries of a delivery of an outdated push at a target. A replay by id gets one try first, and a wrong
+// signature stays a failure.
+func (p *Pull) withholdPush(d *pending, to string, o *openPush) {
 	t := cmp.Or(d.target(to), d.targetIn(journal.SetAside, to), d.targetIn(journal.Refused, to))
 	if t == nil || d.entry.Unverified || (t.Chosen && t.Tries == 0) {
 		return
 	}
-	t.State, t.Error, t.NextTry = journal.Superseded, withheldText("a later push to the same ref has succeeded", *t), time.Time{}
-	p.Log.Info("delivery superseded by a later push", "id", d.entry.ID, "hook", d.entry.Hook)
+	switch log := p.Log.With("id", d.entry.ID, "hook", d.entry.Hook); {
+	case len(o.current) == 0:
+		t.State, t.Error = journal.Superseded, withheldText("a later push to the same ref has succeeded", *t)
+		log.Info("delivery superseded by a later push")
+	case t.State == journal.Waiting:
+		reason := fmt.Sprintf("%s; to run it anyway: holdmail hook replay %d", doubt.Push, d.entry.Number)
+		t.State, t.Error, t.Retry = journal.SetAside, withheldText(reason, *t), ""
+		log.Error("delivery set aside: " + reason)
+	default:
+		return
+	}
+	t.NextTry = time.Time{}
 	if p.pending[d.entry.ID] == nil {
 		p.addPending(d) // it is pending until it is saved
 	}
 	p.saveWithheld(d)
 }
 
-// yieldsToFix reports whether d is the retry of a push, and one of the deliveries behind it would supersede it.
+// yieldsToFix reports whether d is the retry of a push, and one of the deliveries behind it would make it outdated.
 func (p *Pull) yieldsToFix(q *targetQueue, d *pending, behind []*pending) bool {
 	if t := d.target(q.to); t == nil || t.Tries == 0 || !p.isDeploy(q, d) {
 		return false
 	}
 	return slices.ContainsFunc(behind, func(fix *pending) bool {
-		return fix.entry.Trial == "" && compareArrival(d, fix) < 0 && len(p.pushOf(d).refs.without(p.pushOf(fix).refs)) == 0
+		return fix.entry.Trial == "" && compareArrival(d, fix) < 0 && p.pushOf(d).refs.overlaps(p.pushOf(fix).refs)
 	})
 }
 

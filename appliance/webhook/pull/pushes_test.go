@@ -127,6 +127,20 @@ func TestAPushToSeveralRefsIsSupersededOnceEachHasMoved(t *testing.T) {
 	h.expectStates("both superseded, deletion accepted, main accepted")
 }
 
+func TestAPushToSeveralRefsIsNotRetriedAfterOneHasMoved(t *testing.T) {
+	const main, tag = `{"new":{"type":"branch","name":"main"}}`, `{"new":{"type":"tag","name":"v1"}}`
+	h := newHome(t)
+	h.deploy("both", fromBitbucketCloud("a", main, tag), 500, "both")
+	h.deploy("fix", fromBitbucketCloud("b", main), 500, "both")
+	h.expectStates("both aside, fix accepted")
+	h.handler.got = nil
+	h.deploy("resend", fromBitbucketCloud("a", main, tag), 200)
+	h.replayToScript(history.Selection{Failed: true})
+	h.expectRuns("")
+	h.replayToScript(history.Selection{IDs: []string{"both"}})
+	h.expectRuns("both")
+}
+
 func TestOtherEventsKeepTheirRetries(t *testing.T) {
 	h := newHome(t)
 	h.deploy("v1", gitHubEvent("v1", "create", "main"), 500, "v1")

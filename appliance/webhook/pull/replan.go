@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/hooks/doubt"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
@@ -108,7 +109,7 @@ func (d *pending) retarget(now []string) bool {
 	return true
 }
 
-const unclearTarget = "several targets have changed, and one has had this event; name the program that lacks it: holdmail hook replay %d --to PROGRAM"
+const unclearTarget = doubt.Target + "; name the program that lacks it: holdmail hook replay %d --to PROGRAM"
 
 // mayRepeatAt reports whether the hook has lost a target that has had the event, and has got a new one.
 func (d *pending) mayRepeatAt(now []string) bool {
