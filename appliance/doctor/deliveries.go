@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/hooks/doubt"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/evicted"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookhash"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/timelimit"
@@ -164,7 +165,11 @@ func (f *findings) failure(ctx context.Context, h HomeComputer, l *failedLog, ke
 	found := l.failed[key]
 	hook, exists := l.hookOf(found.entry)
 	what, do := key.words(ctx, h, l, found)
-	switch {
+	switch reason := found.target.Error; {
+	case exists && strings.HasPrefix(reason, doubt.Target):
+		do = fmt.Sprintf("find the program that lacks this event, and run holdmail hook replay %d --to PROGRAM", found.entry.Number)
+	case exists && strings.HasPrefix(reason, doubt.Push):
+		do = fmt.Sprintf("push its other refs again if they need a run, or run holdmail hook replay %d, which can undo the later push", found.entry.Number)
 	case hook.MaxAge > 0: // any other replay would skip it
 		do += adviseReplay("; then run %s if it is not too late for that", hook, found.entry, journal.Target.Failed)
 	case exists:

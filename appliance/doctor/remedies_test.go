@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/hooks/doubt"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
@@ -32,6 +33,19 @@ func TestTheAdviceToGiveUpNamesEachFailureOfTheEvent(t *testing.T) {
 		h.failed[0].Event, h.failed[1].Event, h.failed[2].Event = [32]byte{1}, [32]byte{2}, [32]byte{1}
 		if got := h.advice(t); !strings.Contains(got, "holdmail hook drop 1 3") {
 			t.Errorf("got %q, want the ids 1 and 3", got)
+		}
+	}
+}
+
+func TestADeliveryThatWaitsForADecisionIsReplayedByItsID(t *testing.T) {
+	for reason, want := range map[string]string{
+		doubt.Target: "holdmail hook replay 1 --to PROGRAM",
+		doubt.Push:   "holdmail hook replay 1",
+	} {
+		h := homeWith(t, "site site-id")
+		h.failed = []journal.Entry{entryOf("site", 1, journal.Target{State: journal.SetAside, Error: reason + "; more"})}
+		if got := h.advice(t); !strings.Contains(got, want) || strings.Contains(got, "--failed") {
+			t.Errorf("%s: got %q, want %q and no --failed", reason, got, want)
 		}
 	}
 }
