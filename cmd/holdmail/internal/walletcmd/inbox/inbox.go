@@ -205,13 +205,14 @@ func (in Inbox) number(ctx context.Context, waiting []Entry, show func(Entry) er
 	if err != nil {
 		return nil, err
 	}
-	highest, next := max(known.highest, in.highestOfSiblings()), 0
+	siblings := in.Siblings()
+	highest, next := max(known.highest, highestOf(siblings)), 0
 	for _, e := range waiting {
 		if known.has(e.ID) { // a copy, or it was fetched again before its acknowledgement
 			err = durable.Remove(e.Path)
 		} else {
 			if next <= highest {
-				next = in.reserve(highest)
+				next = in.reserve(highest, siblings)
 			}
 			e.Number = next
 			e.SeenAt = in.path(seenFolder, e.seenName())

@@ -45,9 +45,9 @@ func (in Inbox) Siblings() []Inbox {
 	return siblings
 }
 
-// highestOfSiblings returns the highest number that an entry of a sibling has ever had, as far as they can be read.
-func (in Inbox) highestOfSiblings() (highest int) {
-	for _, sibling := range in.Siblings() {
+// highestOf returns the highest number that an entry of a sibling has ever had, as far as they can be read.
+func highestOf(siblings []Inbox) (highest int) {
+	for _, sibling := range siblings {
 		r, _, _ := sibling.history()
 		highest = max(highest, r.highest)
 	}
@@ -57,8 +57,7 @@ func (in Inbox) highestOfSiblings() (highest int) {
 // reserve returns a number above highest that no sibling gives to an entry. It takes no lock, so that a read that prints
 // slowly holds up no other address. Each process writes its number before it looks again, so of two that choose the
 // same one, at least one sees the other and chooses anew.
-func (in Inbox) reserve(highest int) int {
-	siblings := in.Siblings()
+func (in Inbox) reserve(highest int, siblings []Inbox) int {
 	if len(siblings) == 0 {
 		return highest + 1
 	}
