@@ -26,6 +26,7 @@ type failure struct {
 	reason       string
 	final        bool // another try would have the same result
 	unconfirmed  bool // it is final, although the target may have the envelope
+	working      bool // the target has read the envelope, and would take others
 	allMailboxes bool // it may concern the envelopes of all mailboxes
 	silent       bool // the target was reached, and has not answered
 	backoff      backoff
@@ -54,7 +55,7 @@ func failureOf(err error) failure {
 	case f.Status == http.StatusInternalServerError: // it may be about this envelope, so Retry-After must not stop others
 		return failure{reason: f.Message, backoff: rejectedBackoff}
 	case f.Status == http.StatusRequestEntityTooLarge && f.Limit.Name == posting.Space:
-		return failure{reason: reasonNoRoomForPart, final: true}
+		return failure{reason: reasonNoRoomForPart, final: true, working: true}
 	case f.Status != 0:
 		return failure{reason: f.Message, final: verdict.Of(f.Status, f.ByRelay, f.RetryAfter).Ends(), backoff: rejectedBackoff, retryAfter: f.RetryAfter}
 	case f.Party == egress.Relay:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"net/http"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/egress"
+	"github.com/holdmail/holdmail/appliance/internal/posting"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 	"github.com/holdmail/holdmail/appliance/outbound"
 	"github.com/holdmail/holdmail/appliance/policy"
@@ -185,6 +187,51 @@ func TestAnotherProtocolLeavesQueuesAndWorkersForMail(t *testing.T) {
 		s.JobsStored()
 		if time.Sleep(5 * time.Second); n.answered.Load() != 1 {
 			t.Error("the mail has not left after five seconds")
+		}
+	})
+}
+
+// fullFriend is an outbound.Courier for a relay that has no room for parts, and reads ten envelopes in a minute.
+type fullFriend struct {
+	minute, read int64
+	accepted     atomic.Int64
+}
+
+func (f *fullFriend) Send(_ context.Context, _ egress.Endpoint, m egress.Message) error {
+	if minute := time.Now().Unix() / 60; minute != f.minute {
+		f.minute, f.read = minute, 0
+	}
+	f.read++
+	switch {
+	case f.read > 10:
+		return &egress.Failure{Party: egress.Relay, Status: http.StatusTooManyRequests, ByRelay: true, Message: "the endpoint answered 429"}
+	case strings.HasPrefix(string(m.Body), "part"):
+		return &egress.Failure{Party: egress.Relay, Status: http.StatusRequestEntityTooLarge, ByRelay: true, Limit: posting.Limit{Name: posting.Space}}
+	}
+	f.accepted.Add(1)
+	return m.Targets[0].Accept(http.StatusOK, []byte(`{"ids":["1"]}`))
+}
+
+func TestTheBackoffDoesNotGrowWhileARelayRefusesParts(t *testing.T) {
+	w := newWorld(t)
+	w.open()
+	w.setPlan(ann, copyTo("friend"), nil)
+	synctest.Test(t, func(t *testing.T) {
+		friend := new(fullFriend)
+		slots := outbound.NewSlots(slots, outbound.Memory{Budget: membudget.NewBudget(8 << 20), PerClient: 4 << 20})
+		o := w.service.Options
+		o.Sender, o.Directory = &outbound.Service{Courier: friend, Slots: slots}, hosts{w}
+		w.service = New(o)
+		for i := range 70 {
+			w.deposit(ann, fmt.Sprintf("part %02d", i), mailbox.Labels{})
+		}
+		w.deposit(ann, "a photo", mailbox.Labels{})
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		go w.service.Run(ctx)
+		time.Sleep(20 * time.Minute)
+		if got := friend.accepted.Load(); got != 1 {
+			t.Errorf("after 20 minutes the friend has %d whole messages, want 1", got)
 		}
 	})
 }

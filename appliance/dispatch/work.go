@@ -144,6 +144,9 @@ func (s *Service) attemptNow(ctx context.Context, d delivery) outcome {
 	}
 	s.Log.Debug("an envelope could not be sent on", "to", d.target().ID, "cause", err)
 	f := failureOf(err)
+	if f.working { // the parts of a file exhaust its rate limit again and again, which must not make each delay longer
+		s.delays.clear(d.queue.key, d.Size)
+	}
 	switch {
 	case f.unconfirmed:
 		return goneIf(s.fail(ctx, d, (*plan).markUnconfirmed, f.reason))
