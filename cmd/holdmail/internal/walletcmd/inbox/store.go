@@ -60,6 +60,15 @@ func (s *Store) Reset() {
 // IsPart reports whether an entry of Add is a part.
 func (s *Store) IsPart(e Entry) bool { return s.parts[e.ID] }
 
+// WasDeleted reports whether an entry of Add is known to be the copy of a message that the owner has deleted.
+func (s *Store) WasDeleted(e Entry) bool {
+	if !s.shown.has(e.ID) {
+		return false
+	}
+	kept, err := s.inbox.SeenIf(OneOf([]Entry{e}))
+	return err == nil && len(kept) == 0
+}
+
 // Save implements pickup.Store.
 func (s *Store) Save(m client.Message) error {
 	_, _, err := s.Add(m)

@@ -163,7 +163,7 @@ func (v *visit) list(e inbox.Entry, m client.Message) bool {
 }
 
 // holds reports whether a letter links to a part that the relay has, and the inbox lacks. It then stays there with all its
-// parts, so that another computer can get the whole file.
+// parts, so that another computer can get the whole file. A deleted letter does not, because no fetch would get its parts.
 func (v *visit) holds(e inbox.Entry, envelope string) bool {
 	if len(v.atRelay) == 0 {
 		return false
@@ -178,7 +178,7 @@ func (v *visit) holds(e inbox.Entry, envelope string) bool {
 	v.sorter.Sync() // the pickup reports the error
 	lacking := slices.DeleteFunc(slices.Clone(ids), v.inbox.IsLoose)
 	isClaimed, _ := v.inbox.Claimed() // release reports the error
-	if !slices.ContainsFunc(lacking, func(id string) bool { return !isClaimed[id] }) {
+	if !slices.ContainsFunc(lacking, func(id string) bool { return !isClaimed[id] }) || v.sorter.store.WasDeleted(e) {
 		return false
 	}
 	for _, id := range ids {
