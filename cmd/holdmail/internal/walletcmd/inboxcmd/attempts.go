@@ -1,8 +1,6 @@
 package inboxcmd
 
 import (
-	"bytes"
-	"cmp"
 	"crypto/rand"
 	"errors"
 	"io"
@@ -198,39 +196,4 @@ func (t *transfer) interrupt() {
 	if t.isInterrupted = true; t.setDeadline != nil {
 		t.setDeadline(time.Now())
 	}
-}
-
-// wholeDraft is the argument of send.
-type wholeDraft struct {
-	Token   string   `json:"token"`
-	Contact string   `json:"contact,omitempty"`
-	ReplyTo string   `json:"replyTo,omitempty"`
-	Text    string   `json:"text"`
-	Files   []upload `json:"files"`
-}
-
-// upload is a file of a wholeDraft.
-type upload struct {
-	Name    string `json:"name"`
-	Content []byte `json:"content"`
-}
-
-// send is prepare and submit in one call, with a token that the caller has chosen. It is a released route, which the page
-// does not use.
-func (s *server) send(whole wholeDraft) (outcome, error) {
-	s.mu.Lock()
-	s.attempts[whole.Token] = cmp.Or(s.attempts[whole.Token], &attempt{token: whole.Token})
-	s.mu.Unlock()
-	return s.decide(whole.Token, func(a *attempt) (sent.State, error) {
-		d, body := draft{Contact: whole.Contact, ReplyTo: whole.ReplyTo, Text: whole.Text}, new(bytes.Buffer)
-		for _, f := range whole.Files {
-			d.Files = append(d.Files, draftFile{f.Name, uint(len(f.Content))})
-			body.Write(f.Content)
-		}
-		if err := s.plan(a, d); err != nil {
-			return sent.NotSent, err
-		}
-		defer a.transfer.begin(body, func(time.Time) error { return nil })()
-		return a.submission.Submit(s.ctx)
-	}), nil
 }

@@ -93,12 +93,13 @@ func TestWithoutTheOutboxThePartsGoWithinSend(t *testing.T) {
 	want(t, "envelopes", len(ben.got), 7)
 }
 
-func TestTheReleasedCallSendsEachTokenOnce(t *testing.T) {
+func TestEachTokenIsSentOnceWithAllItsFiles(t *testing.T) {
 	o := newOwner(t)
 	ben := o.meet("ben")
-	for _, token := range []string{"1", "1", "2"} {
-		got := wallettest.Ask[outcome](t, o.page, "send", wholeDraft{Token: token, Contact: "ben", Files: []upload{{"a", []byte("b")}, {"c", []byte("d")}}})
-		want(t, "state", got.State, sent.Sent)
+	d := draft{Contact: "ben", Files: []draftFile{{"a", 1}, {"c", 1}}}
+	first, second := wallettest.Ask[ticket](t, o.page, "prepare", d), wallettest.Ask[ticket](t, o.page, "prepare", d)
+	for _, token := range []string{first.Token, first.Token, second.Token} {
+		want(t, "state", o.submit(token, strings.NewReader("bd")).State, sent.Sent)
 	}
 	want(t, "messages", len(ben.got), 2)
 	want(t, "second file", string((<-ben.got).Attachments[1].Content), "d")

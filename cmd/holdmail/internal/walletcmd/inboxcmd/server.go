@@ -42,7 +42,7 @@ func document() string {
 	return strings.Replace(pageHTML, "{{script}}", string(script), 1)
 }
 
-// maxRequestBytes is more than the longest text takes in JSON, or the largest argument of send.
+// maxRequestBytes is more than the longest text takes in JSON.
 const maxRequestBytes = 2 * sending.MaxWholeBytes
 
 // server responds to the calls of the page.
@@ -106,7 +106,6 @@ func (s *server) routes() map[string]http.HandlerFunc {
 		"POST /prepare":      call(s, s.prepare),
 		"POST /submit":       s.submit,
 		"POST /end":          call(s, s.end),
-		"POST /send":         call(s, s.send),
 		"POST /cancel":       call(s, s.cancel),
 		"POST /name":         call(s, s.name),
 		"POST /dismiss":      call(s, s.dismiss),

@@ -22,7 +22,7 @@ func TestTheScriptHasTheTypesOfTheCalls(t *testing.T) {
 		"name": signature(s.name), "dismiss": signature(s.dismiss),
 	}
 	inScript := callsInScript(t)
-	typed := len(s.routes()) - len([]string{"submit", "send"}) // the first takes no JSON, and the script does not call the second
+	typed := len(s.routes()) - 1 // submit takes no JSON
 	want(t, "the calls of the script and of this test", [2]int{len(inScript), len(inGo)}, [2]int{typed, typed})
 	for name, types := range inGo {
 		want(t, name, inScript[name], types)

@@ -69,11 +69,13 @@ func TestALaterCommandShowsWhatWaits(t *testing.T) {
 func TestARefusalNamesItsDraftAndTheLimitButNoSetting(t *testing.T) {
 	o := newOwner(t)
 	o.meet("ben").status.Store(http.StatusRequestEntityTooLarge)
-	got := wallettest.Ask[outcome](t, o.page, "send", wholeDraft{Token: "7", Contact: "ben", Files: []upload{{"a", make([]byte, 3_100_000)}}})
+	const size = 3_100_000
+	token := wallettest.Ask[ticket](t, o.page, "prepare", draft{Contact: "ben", Files: []draftFile{{"a", size}}}).Token
+	got := o.submit(token, strings.NewReader(strings.Repeat("x", size)))
 	if got.State != sent.NotSent || !strings.Contains(got.Reason, "2.9 MB") || strings.Contains(got.Reason, "_") {
 		t.Errorf("got %+v, want a refusal with the limit and without a setting", got)
 	}
-	want(t, "token", o.awaitNotice("your message to ben was not sent: "+got.Reason).Token, "7")
+	want(t, "token", o.awaitNotice("your message to ben was not sent: "+got.Reason).Token, token)
 }
 
 func TestACauseLosesTheAdviceForATerminal(t *testing.T) {
