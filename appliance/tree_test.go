@@ -309,6 +309,7 @@ func importers() map[string][]string {
 		"github.com/hanwen/go-fuse/v2":              {"cmd/holdmail/e2e/internal/faultdisk"},
 		"github.com/hashicorp/golang-lru/v2":        {"appliance/resolve", "appliance/admission", "appliance/mailbox", "appliance/dispatch"},
 		"github.com/julienschmidt/httprouter":       {oneFileOf + "appliance/api"},
+		"github.com/moby/sys/mountinfo":             {"appliance/internal/base/mounts", "cmd/holdmail/internal/shared/paths"},
 		"github.com/mr-tron/base58":                 {"appliance/did"},
 		"github.com/pires/go-proxyproto":            {oneFileOf + "appliance/ingress"},
 		"github.com/rs/cors":                        {oneFileOf + "appliance/api"},
@@ -318,7 +319,7 @@ func importers() map[string][]string {
 		"golang.org/x/sync":                         {},
 		"golang.org/x/sys":                          {},
 		"golang.org/x/term":                         {"cmd/holdmail/internal/shared/cli"},
-		"golang.org/x/text":                         {"cmd/holdmail/internal/shared/contacts", "cmd/holdmail/internal/walletcmd/inboxcmd", "cmd/holdmail/internal/walletcmd/letter"},
+		"golang.org/x/text":                         {"appliance/durable", "appliance/api/payloads", "appliance/internal/hooks/conch", "cmd/holdmail/internal/homecmd/atlogin", "cmd/holdmail/internal/shared/contacts", "cmd/holdmail/internal/walletcmd/inboxcmd", "cmd/holdmail/internal/walletcmd/letter"},
 		"golang.org/x/time":                         {"ratelimit", "appliance/resolve"},
 		"pgregory.net/rapid":                        {"storage/storagetest"},
 	}
