@@ -52,9 +52,6 @@ func TestTheMapOfThisFolderIsShortAndComplete(t *testing.T) {
 		if rest, ok := strings.CutPrefix(f.folder, "appliance/"); ok {
 			folder, _, _ := strings.Cut(rest, "/")
 			want[folder] = "Inner folders"
-			if partOf("appliance/"+folder).name == "deprecated" {
-				want[folder] = "Deprecated folders"
-			}
 		}
 	}
 	for _, folder := range recommendedPackages(t) {

@@ -17,7 +17,6 @@ func mayConnect() map[string]string {
 	return map[string]string{
 		"appliance/outgoing":                    "the way out",
 		"appliance/internal/base/lan":           "its part that finds neighbours",
-		"appliance/egress.Dialer":               "a released function returns a net.Dialer",
 		"appliance/torhost.unreachable":         "it asks for a route, and sends nothing",
 		"storage/redis.dialURL":                 "Redis is called directly",
 		"appliance/internal/tests/porttest":     "for tests",

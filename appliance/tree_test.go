@@ -68,10 +68,6 @@ var parts = []part{{
 }, {
 	name:     "foundations",
 	packages: "... appliance/client/idle appliance/ingress/source storage/clock storage/filelock",
-}, {
-	name:      "deprecated",
-	packages:  "storage/memory " + below("appliance/", "delivery identity pairing pickup pull/... seal"),
-	mayImport: "engines clients storage foundations",
 }}
 
 // A ban refuses imports that the parts would allow. Its lists have folders, or names of parts. It does not apply
@@ -238,10 +234,6 @@ func TestWrongImportsAreRefused(t *testing.T) {
 		{"appliance/doctor appliance/config", "clients may not import settings"},
 		{"storage/bolt appliance/config", "engines may not import settings"},
 		{"appliance/page appliance/internal/relay/addresses appliance/config", "apis may not import assembly"},
-
-		{"cmd/holdmail appliance/pull", "commands may not import deprecated"},
-		{"appliance storage/memory", "assembly may not import deprecated"},
-		{wallet + " appliance/identity", "client-commands may not import deprecated"},
 	} {
 		chain := strings.Fields(tt.chain)
 		var err error
@@ -375,7 +367,7 @@ func TestOnlyPackageEngineOpensAnEngine(t *testing.T) {
 	for _, f := range sourceFiles(t) {
 		text := read(t, f.name)
 		for _, call := range []string{" bolt.Open(", " bolt.OpenMemory(", " redis.Open("} {
-			if strings.Contains(text, call) && !isIn(f.folder, "appliance/internal/relay/engine deprecated") {
+			if strings.Contains(text, call) && !isIn(f.folder, "appliance/internal/relay/engine") {
 				t.Errorf("%s calls%s): only appliance/internal/relay/engine opens an engine", f.name, call)
 			}
 		}

@@ -38,7 +38,7 @@ type request struct {
 // open sends r and returns the body of the answer, which the caller must close. If the
 // status is not 200, it returns an *Error.
 func (c *Client) open(ctx context.Context, r request) (*answer, error) {
-	ctx, timer := idle.WithTimeout(ctx, c.idleTimeout(), r.wait)
+	ctx, timer := idle.WithTimeout(ctx, c.IdleTimeout, r.wait)
 	res, err := c.send(ctx, r, timer)
 	if err != nil {
 		timer.Stop()

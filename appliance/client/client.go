@@ -13,10 +13,8 @@ package client
 import (
 	"context"
 	"errors"
-	"net"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
@@ -51,11 +49,6 @@ type Client struct {
 	// IdleTimeout is how long a call may go on while no byte is sent or received, or fewer
 	// than idle.MinSpeed. 0 means no timeout. New sets a minute.
 	IdleTimeout time.Duration
-	// Patience takes the place of IdleTimeout while that has the value that New set. New sets
-	// a minute.
-	//
-	// Deprecated: Use IdleTimeout.
-	Patience time.Duration
 	// Audience, if it is not "", is the relay's public endpoint. The client then makes
 	// proofs for that relay only. If Audience is "", a proof names the relay if the relay
 	// calls itself by the URL that is called. Any other relay gets a plain proof, which
@@ -104,7 +97,6 @@ func NewWith(base string, d outgoing.Dialer) (*Client, error) {
 		MaxAnswer:   defaultMaxAnswer,
 		MaxMessages: defaultMaxMessages,
 		IdleTimeout: defaultIdleTimeout,
-		Patience:    defaultIdleTimeout,
 		base:        strings.TrimRight(base, "/"),
 		proxied:     d.Rule != outgoing.Rule{} && d.NeedsTor(u.Hostname()),
 	}, nil
@@ -112,21 +104,6 @@ func NewWith(base string, d outgoing.Dialer) (*Client, error) {
 
 // URL returns the address that the client calls.
 func (c *Client) URL() string { return c.base }
-
-// Through sends all calls through a SOCKS5 proxy, such as Tor's. The proxy looks up the
-// relay's name, so that the name does not leak to a DNS server.
-//
-// Deprecated: Use NewWith, with a rule that names the proxy.
-func (c *Client) Through(socks string) error {
-	host, port, err := net.SplitHostPort(socks)
-	if n, portErr := strconv.ParseUint(port, 10, 16); err != nil || portErr != nil || n == 0 || host == "" {
-		return errors.New("a SOCKS proxy is an address and a port, such as 127.0.0.1:9050")
-	}
-	transport := outgoing.Dialer{Proxy: http.ProxyURL(&url.URL{Scheme: "socks5h", Host: socks})}.ClientTransport()
-	transport.TLSHandshakeTimeout = torRoundTrip
-	c.HTTP.Transport, c.proxied = transport, true
-	return nil
-}
 
 // Health returns nil if the relay is ready.
 func (c *Client) Health(ctx context.Context) error { return c.health(ctx, "/health") }

@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 func newClient(t testing.TB, base string) *client.Client {
@@ -221,21 +222,10 @@ func serve(t testing.TB, h http.HandlerFunc) string {
 	return server.URL
 }
 
-func TestThroughRejectsInvalidAddresses(t *testing.T) {
-	for socks, good := range map[string]bool{
-		"127.0.0.1:9050": true, "[::1]:9050": true, "localhost:9050": true,
-		"": false, "9050": false, ":9050": false, "127.0.0.1": false, "127.0.0.1:0": false, "127.0.0.1:tor": false, "127.0.0.1:99999": false,
-	} {
-		if err := newClient(t, "http://relay.example").Through(socks); (err == nil) != good {
-			t.Errorf("Through(%q) = %v, want an error: %v", socks, err, !good)
-		}
-	}
-}
-
 func TestUnreachableProxyIsTemporary(t *testing.T) {
 	_, base := newRelay(t)
-	c := newClient(t, base)
-	if err := c.Through(porttest.Closed(t)); err != nil {
+	c, err := client.NewWith(base, outgoing.Dialer{Rule: outgoing.Rule{TorProxy: porttest.Closed(t), Always: true}})
+	if err != nil {
 		t.Fatal(err)
 	}
 	if err := c.Health(t.Context()); !client.Temporary(err) {

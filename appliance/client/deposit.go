@@ -98,7 +98,7 @@ func withPath(endpoint string, path posting.Path) string {
 }
 
 func (c *Client) postOnce(ctx context.Context, url string, envelope []byte) posting.Answer {
-	ctx, timer := idle.WithTimeout(ctx, c.idleTimeout(), 0)
+	ctx, timer := idle.WithTimeout(ctx, c.IdleTimeout, 0)
 	defer timer.Stop()
 	res, err := c.send(ctx, request{
 		method: http.MethodPost, url: url, mediaType: envelopeType,

@@ -240,7 +240,7 @@ func (c *Client) servicesAt(ctx context.Context, base string) (Services, error) 
 	if err != nil {
 		return Services{}, err
 	}
-	other.HTTP, other.IdleTimeout = c.HTTP, c.idleTimeout()
+	other.HTTP, other.IdleTimeout = c.HTTP, c.IdleTimeout
 	var document json.RawMessage
 	if err := other.get(ctx, didDocument, &document); err != nil {
 		return Services{}, fmt.Errorf("reading the DID document: %w", err)

@@ -348,7 +348,7 @@ func proxyAdvice(limit int64) string {
 
 // uploadLimit returns the size of the largest envelope that the relay takes, and whether the relay has named it.
 func (c *Client) uploadLimit(ctx context.Context) (limit int64, named bool, err error) {
-	ctx, timer := idle.WithTimeout(ctx, c.idleTimeout(), 0)
+	ctx, timer := idle.WithTimeout(ctx, c.IdleTimeout, 0)
 	defer timer.Stop()
 	res, err := c.send(ctx, request{method: http.MethodGet, path: "/health"}, timer)
 	if err != nil {

@@ -14,7 +14,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/internal/posting"
-	"github.com/holdmail/holdmail/appliance/internal/verdict"
 	"github.com/holdmail/holdmail/appliance/mailbox"
 )
 
@@ -171,11 +170,4 @@ func (r receipt) coversAll(packed []byte) bool {
 	}
 	distinct := slices.Compact(slices.Sorted(slices.Values(r.IDs)))
 	return len(slices.DeleteFunc(distinct, func(id string) bool { return id == "" })) >= max(len(named), 1)
-}
-
-// IsFinal reports whether a status usually refuses an envelope for good.
-//
-// Deprecated: A status alone ends no envelope, because a proxy may have answered. See egress.Failure.ByRelay.
-func IsFinal(status int) bool {
-	return status == http.StatusUnauthorized || status != http.StatusNotFound && verdict.MayEnd(status)
 }

@@ -87,8 +87,3 @@ func (w asciiWriter) Write(p []byte) (int, error) {
 	}
 	return len(p), nil
 }
-
-// Advice returns text unchanged.
-//
-// Deprecated: Use the methods of status.Installation, which word a command for the place where it is read.
-func Advice(text string) string { return text }

@@ -104,11 +104,6 @@ func (a *Clock) Now() (age time.Duration, wall time.Time) {
 	return a.counted, wall
 }
 
-// AgeForNew is the same as Age.
-//
-// Deprecated: Use Age.
-func (a *Clock) AgeForNew() time.Duration { return a.Age() }
-
 // Age returns the store's age. It is cheaper than Now, because it does not ask whether the wall clock is synchronised.
 func (a *Clock) Age() time.Duration {
 	a.mu.Lock()
@@ -158,11 +153,6 @@ func (a *Clock) move(to time.Duration) {
 	}
 	a.counted = to
 }
-
-// Pending returns false: the age never grows by the time between two boots.
-//
-// Deprecated: There is nothing to wait for.
-func (a *Clock) Pending() bool { return false }
 
 // SameBoot reports whether Save returned saved in this boot, so that Restore continues it exactly.
 func SameBoot(clock storage.Clock, saved []byte) bool {

@@ -23,22 +23,3 @@ type Record[K any, S comparable] struct {
 	Size int64         // that it counts with
 	Set  time.Duration // age of the store at the last use: a change, or a message
 }
-
-// Owners says which recipients remove mail.
-type Owners[K any] struct {
-	InUse bool             // the recipient of the new record is known
-	Has   func(key K) bool // reports whether the recipient of another record has removed mail
-
-	Listed bool // the recipient of the new record is on the relay's list of owners
-}
-
-// withheld returns the part of a reserve that the new record must leave free.
-func (o Owners[K]) withheld(reserve int64) int64 {
-	switch {
-	case o.Listed:
-		return 0
-	case o.InUse:
-		return reserve / 2
-	}
-	return reserve
-}

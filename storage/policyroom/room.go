@@ -45,12 +45,22 @@ func (c Change[K, S]) after(source S, bytes int64) int64 {
 
 // excess returns by how many bytes the change exceeds the cap of its source, and the cap of all records.
 func (c Change[K, S]) excess(caps storage.PolicyCaps) (own, all int64) {
-	owners := Owners[K]{InUse: c.InUse, Listed: c.Listed}
 	var unknown S
 	if c.Next.From != unknown {
-		own = c.after(c.Next.From, c.Own) - caps.SourceBytes + owners.withheld(caps.SourceReserve)
+		own = c.after(c.Next.From, c.Own) - caps.SourceBytes + c.withheld(caps.SourceReserve)
 	}
-	return own, c.All + c.Next.Size - c.Replaced.Size - caps.Bytes + owners.withheld(caps.Reserve)
+	return own, c.All + c.Next.Size - c.Replaced.Size - caps.Bytes + c.withheld(caps.Reserve)
+}
+
+// withheld returns the part of a reserve that the new record must leave free.
+func (c Change[K, S]) withheld(reserve int64) int64 {
+	switch {
+	case c.Listed:
+		return 0
+	case c.InUse:
+		return reserve / 2
+	}
+	return reserve
 }
 
 // Room finds the records that make room for changes. It reads nothing for a change below the caps. At a cap it reads

@@ -35,7 +35,11 @@ func fullStock(n int) *stock {
 }
 
 func (s *stock) Sources() (map[string]int64, error) {
-	return map[string]int64{"": int64(len(s.records))}, nil
+	sources := map[string]int64{}
+	for _, f := range s.records {
+		sources[f.From] += f.Size
+	}
+	return sources, nil
 }
 
 func (s *stock) Each(do func(record)) error {
@@ -111,9 +115,14 @@ func TestARoomReadsAllRecordsOnceADay(t *testing.T) {
 }
 
 func TestMakeTakesTheOldestOfTheLargestSource(t *testing.T) {
-	others := []record{{0, "small", 1, 0}, {1, "large", 1, 3}, {2, "large", 1, 2}, {3, "large", 1, 1}}
-	owners := policyroom.Owners[int]{Has: func(key int) bool { return key == 3 }}
-	got, err := policyroom.Make(others, record{4, "new", 1, 100 * day}, owners, storage.PolicyCaps{Bytes: 4, SourceBytes: 4})
+	s := &stock{records: map[int]found{
+		0: {Record: record{0, "small", 1, 0}},
+		1: {Record: record{1, "large", 1, 3}},
+		2: {Record: record{2, "large", 1, 2}},
+		3: {Record: record{3, "large", 1, 1}, OwnerUntil: 200 * day},
+	}}
+	change := policyroom.Change[int, string]{Next: record{4, "new", 1, 100 * day}, All: 4}
+	got, err := new(policyroom.Room[int, string]).Make(change, s, storage.PolicyCaps{Bytes: 4, SourceBytes: 4})
 	if err != nil || !slices.Equal(got, []int{2}) {
 		t.Errorf("Make = %v, %v; want [2]", got, err)
 	}

@@ -43,11 +43,6 @@ func (t Table) Now(ctx context.Context) (time.Duration, error) {
 	return age + offset, err
 }
 
-// NowForNew is the same as Now.
-//
-// Deprecated: Use Now.
-func (t Table) NowForNew(ctx context.Context) (time.Duration, error) { return t.Now(ctx) }
-
 // Read decodes a record or a counter into v, and reports whether it exists.
 func (t Table) Read(ctx context.Context, key string, v any) (bool, error) {
 	value, err := t.Get(ctx, key)

@@ -192,26 +192,3 @@ func (f *File) Scan(ctx context.Context, leaf func(id ID, all []Element) error) 
 	}
 	return nil
 }
-
-// FindRoot returns the root with a bucket of that name for which newest returns the highest number. It is for
-// files whose first two pages, or the roots that they lead to, are damaged.
-//
-// Deprecated: Use Scan, with which a caller can compare all buckets of the roots.
-func (f *File) FindRoot(ctx context.Context, name string, newest func(Tree) uint64) (root Tree, err error) {
-	found := uint64(0)
-	err = f.Scan(ctx, func(id ID, all []Element) error {
-		for _, e := range all {
-			if string(e.Key) != name || e.Bucket == nil {
-				continue
-			}
-			if n := newest(*e.Bucket); n > found {
-				root, found = At(id), n
-			}
-		}
-		return nil
-	})
-	if err == nil && found == 0 {
-		err = storage.ErrDamaged
-	}
-	return root, err
-}
