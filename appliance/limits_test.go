@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/ingress/source"
+	"github.com/holdmail/holdmail/appliance/internal/base/footprint"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/ratelimit"
 )
@@ -88,7 +89,7 @@ func TestTheLargestUploadFitsIntoTheSmallestAllowedMemoryBudget(t *testing.T) {
 		for _, engine := range []string{"bolt", "memory"} {
 			c := config.Config{UploadLimit: upload, Engine: engine}
 			c.MemoryBudget = config.MinMemory(c)
-			if err := newMemory(c, c.MaxConnections).BeginFor(source.Source{Listener: "tcp"}, nil).Reserve(api.BodyMemory(upload)); err != nil {
+			if err := newMemory(c, c.MaxConnections).BeginFor(source.Source{Listener: "tcp"}, nil).Reserve(footprint.Body(upload)); err != nil {
 				t.Errorf("%s, uploads of %d bytes, a budget of %d: %v", engine, upload, c.MemoryBudget, err)
 			}
 		}

@@ -26,7 +26,7 @@ var errTooLarge = errors.New("body is over the limit")
 
 // Body reads the body of a request and returns it decompressed, as valid UTF-8 and
 // without a byte order mark. The limit, in bytes, applies to the decompressed size and is
-// inclusive. The memory, at most BodyMemory(limit), is taken from the
+// inclusive. The memory, at most footprint.Body(limit), is taken from the
 // membudget.Reservation of the request. Body waits up to ten seconds for it.
 //
 // Every error is an *Error with one of these statuses: 413 for a body over the limit, 415
@@ -57,7 +57,7 @@ func Body(r *http.Request, limit int64) ([]byte, error) {
 
 // RawBody reads the body of a request and returns it unchanged, with at most limit bytes.
 // It returns the same errors as Body. The caller must already have reserved the memory, at
-// most BodyMemory(limit).
+// most footprint.Body(limit).
 func RawBody(r *http.Request, limit int64) ([]byte, error) {
 	if err := CheckRawBody(r, limit); err != nil {
 		return nil, err
@@ -160,9 +160,6 @@ const (
 	// maxMemoryWait is how long a body may wait for memory, in all.
 	maxMemoryWait = 10 * time.Second
 )
-
-// BodyMemory returns the maximum memory that is needed to read a body of limit bytes.
-func BodyMemory(limit int64) int64 { return footprint.Body(limit) }
 
 // bodyMemory reserves the memory for one body, and waits for it if necessary. The methods of a nil
 // bodyMemory succeed without counting.

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/api"
+	"github.com/holdmail/holdmail/appliance/internal/base/footprint"
 	"github.com/holdmail/holdmail/appliance/request"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
 	"github.com/holdmail/holdmail/ratelimit/quota"
@@ -241,7 +242,7 @@ func TestBodyReservesItsMemory(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				for memory, status := range map[int64]int{api.BodyMemory(limit): 0, limit: 503} {
+				for memory, status := range map[int64]int{footprint.Body(limit): 0, limit: 503} {
 					max := membudget.MinLimit(memory)
 					budget := membudget.NewBudget(membudget.MinTotal(max))
 					reservation := budget.Open(nil, quota.Limit{Name: "ann", Max: max})

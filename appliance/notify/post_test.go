@@ -37,7 +37,7 @@ func TestAlertsHaveATitleAndAPriorityInTheFormOfTheirService(t *testing.T) {
 func TestA200ThatDeniesTheCallIsAFailure(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.URL.Query().Get("say")) }))
 	defer server.Close()
-	n := New(Options{Client: LocalClient()})
+	n := New(Options{Client: server.Client()})
 	for answer, want := range map[string]error{"OK": nil, `{"ok":true}`: nil, "OK (not found)\n": errUnknownCheck, "OK (rate limited)": errIgnored} {
 		if got := n.Ping(t.Context(), server.URL+"?say="+url.QueryEscape(answer)); fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Errorf("after %q: Ping = %v, want %v", answer, got, want)

@@ -30,11 +30,11 @@ func TestConchHookGetsOnlyWhatTheGatewayAccepts(t *testing.T) {
 	}
 }
 
-// The settings are checked against MemoryFor and PlaintextFor, whatever the format.
+// The settings are checked against memory and PlaintextFor, whatever the format.
 func TestConchDeliveryFitsTheMemoryThatIsReserved(t *testing.T) {
 	for _, maxBody := range []int64{1 << 10, 200 << 10, 1 << 20, 25 << 20} {
 		f := conchFormat{New(Options{MaxBody: maxBody})}
-		if got, limit := f.memory(f.maxBody(), footprint.DeliveryHeaders), MemoryFor(maxBody); got > limit {
+		if got, limit := f.memory(f.maxBody(), footprint.DeliveryHeaders), memory(maxBody, footprint.DeliveryHeaders); got > limit {
 			t.Errorf("%d bytes of memory for a body of %d, want at most %d", got, maxBody, limit)
 		}
 		for _, character := range []string{"a", "\x01", "\xff"} {

@@ -27,9 +27,6 @@ const (
 // PlaintextFor returns the largest plaintext of a delivery with a body of the given size.
 func PlaintextFor(body int64) int64 { return footprint.Plaintext(body, footprint.DeliveryHeaders) }
 
-// MemoryFor returns how much memory a delivery with a body of the given size can need.
-func MemoryFor(body int64) int64 { return memory(body, footprint.DeliveryHeaders) }
-
 // memory returns how much memory a delivery needs in holdmail's format.
 func memory(body, headers int64) int64 { return footprint.Sealing(footprint.Plaintext(body, headers)) }
 
@@ -104,7 +101,7 @@ type format interface {
 	// maxBody returns the limit for a body, in bytes.
 	maxBody() int64
 	// memory returns how much memory a delivery needs for the given size of its body and headers. It is at most
-	// MemoryFor(Options.MaxBody).
+	// what a delivery of Options.MaxBody needs.
 	memory(body, headers int64) int64
 	// plaintext returns what is to be sealed, or an *api.Error.
 	plaintext(r *http.Request, body []byte) ([]byte, error)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/ingress/source"
+	"github.com/holdmail/holdmail/appliance/internal/base/footprint"
 	"github.com/holdmail/holdmail/appliance/request"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
 )
@@ -79,7 +80,7 @@ func TestABodyThatArrivesTooSlowlyIsRefused(t *testing.T) {
 func TestTheLargestUploadArrivesAtTheSpeedOfTor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size, piece = 5 << 20, 20_000
-		share := membudget.MinLimit(api.BodyMemory(size)) // the least that such an upload needs
+		share := membudget.MinLimit(footprint.Body(size)) // the least that such an upload needs
 		c := connect(t, newMemory(membudget.MinTotal(share), share), func(w http.ResponseWriter, r *http.Request) {
 			if body, err := api.Body(r, size); len(body) != size || err != nil {
 				t.Errorf("body of %d bytes, %v; want %d bytes", len(body), err, size)

@@ -9,9 +9,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/request"
 )
 
-// MaxRequestMemory is what a request takes at most before a handler reads its body.
-const MaxRequestMemory = footprint.Request
-
 // LimitRequests returns a handler that refuses requests with more than maxHeaders headers, charges the
 // others to their memory before next runs, and counts them towards their source.
 //

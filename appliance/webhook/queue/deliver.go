@@ -14,7 +14,7 @@ import (
 // which may be ErrClock or any that Store.Add returns, it is not stored.
 //
 // The caller must call Wait on the PendingAnswer, which is nil if no answer can be expected.
-// Besides plaintext, Deliver needs memory for a copy of it and Overhead.
+// Besides plaintext, Deliver needs memory for a copy of it and footprint.SealOverhead.
 func (s *Service) Deliver(ctx context.Context, hook storage.Hook, plaintext []byte) (*PendingAnswer, error) {
 	wait, _, err := s.registry.AnswerWait(ctx, hook)
 	if err != nil {

@@ -18,7 +18,6 @@ import (
 	"iter"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/base/footprint"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -103,9 +102,6 @@ type Sealer interface {
 	// Seal encrypts plaintext and binds it to an id and a time.
 	Seal(id string, received time.Time, plaintext []byte) ([]byte, error)
 }
-
-// Overhead is how many bytes Seal may add to the plaintext.
-const Overhead = footprint.SealOverhead
 
 const (
 	// LeaseTime is how long a lease lasts.
