@@ -6,7 +6,6 @@ package main
 
 import (
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -26,23 +25,20 @@ func eachCommand(n *kong.Node, visit func(*kong.Node)) {
 func TestEachCommandOfLinuxExistsOrIsForTheRelay(t *testing.T) {
 	var own []string
 	eachCommand(parserFor("").Model.Node, func(n *kong.Node) { own = append(own, n.FullPath()) })
-	lists, _ := filepath.Glob("testdata/released/*/names.txt") // the pattern is valid
+	text, err := os.ReadFile("testdata/released/names.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
 	checked := 0
-	for _, list := range lists {
-		text, err := os.ReadFile(list)
-		if err != nil {
-			t.Fatal(err)
+	for _, found := range regexp.MustCompile(`(?m)^command (holdmail(?: [a-z][a-z-]*)+) --help$`).FindAllStringSubmatch(string(text), -1) {
+		words := strings.Fields(found[1])[1:]
+		if !slices.Contains(own, found[1]) && !isForRelay(words[0], words[1:]) {
+			t.Errorf("%s is unknown here", found[1])
 		}
-		for _, found := range regexp.MustCompile(`(?m)^command (holdmail(?: [a-z][a-z-]*)+) --help$`).FindAllStringSubmatch(string(text), -1) {
-			words := strings.Fields(found[1])[1:]
-			if !slices.Contains(own, found[1]) && !isForRelay(words[0], words[1:]) {
-				t.Errorf("%s is unknown here", found[1])
-			}
-			checked++
-		}
+		checked++
 	}
 	if checked == 0 {
-		t.Error("no release lists a command")
+		t.Error("names.txt has no command")
 	}
 }
 

@@ -22,10 +22,10 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/program"
 )
 
-// releaseFolders returns a folder for each release, with its names and with files that it wrote.
+// releaseFolders returns a folder for each release, with files that it wrote.
 func releaseFolders(t testing.TB) []string {
 	t.Helper()
-	folders, err := filepath.Glob("testdata/released/[0-9a-f]*") // not write.sh
+	folders, err := filepath.Glob("testdata/released/[0-9a-f]*") // not write.sh or names.txt
 	if err != nil || len(folders) == 0 {
 		t.Fatalf("releases = %v, %v; want some", folders, err)
 	}
@@ -36,22 +36,20 @@ func releaseFolders(t testing.TB) []string {
 // kind and a name.
 func wantReleased(t testing.TB, kind string, exists func(name string) bool) {
 	t.Helper()
+	text, err := os.ReadFile("testdata/released/names.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
 	listed := false
-	for _, folder := range releaseFolders(t) {
-		text, err := os.ReadFile(filepath.Join(folder, "names.txt"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for line := range strings.SplitSeq(string(text), "\n") {
-			name, ok := strings.CutPrefix(line, kind+" ")
-			listed = listed || ok
-			if ok && !exists(name) {
-				t.Errorf("%q of release %s is gone: it must keep working (docs/dev/releases.md)", line, filepath.Base(folder))
-			}
+	for line := range strings.SplitSeq(string(text), "\n") {
+		name, ok := strings.CutPrefix(line, kind+" ")
+		listed = listed || ok
+		if ok && !exists(name) {
+			t.Errorf("the released %q is gone: it must keep working (docs/dev/releases.md)", line)
 		}
 	}
 	if !listed {
-		t.Errorf("no release lists a name of the kind %s", kind)
+		t.Errorf("names.txt has no name of the kind %s", kind)
 	}
 }
 
