@@ -93,18 +93,22 @@ func TestTheInternetGetsOnePageForAllLinksOfAPrivateOnion(t *testing.T) {
 		t.Fatal(err)
 	}
 	link := "/didcomm?_oob=" + base64.RawURLEncoding.EncodeToString([]byte(`{"from":"`+owner.DID()+`"}`))
-	pages := map[string]bool{}
+	pages, refusals := map[string]bool{}, map[string]bool{}
 	for _, off := range []bool{false, true} {
 		own, tor, _ := onionRelay(t, func(c *config.Config) { c.Mailboxes.Owners, c.NoForm = []did.ID{owner.DID()}, off })
 		if hasForm := strings.Contains(tor.ask("GET", link, "", "Accept", "text/html"), "<form"); hasForm == off {
 			t.Errorf("with NoForm %t, Tor gets a form: %t", off, hasForm)
 		}
+		if hasOffer := strings.Contains(tor.ask("GET", link, "", "Accept", "application/json"), `"uploadLimit"`); hasOffer == off {
+			t.Errorf("with NoForm %t, Tor gets an offer: %t", off, hasOffer)
+		}
 		for _, path := range []string{link, "/didcomm?_oob=damaged"} {
 			pages[own.ask("GET", path, "", "Accept", "text/html", "X-Forwarded-For", "203.0.113.9")] = true
+			refusals[own.ask("GET", path, "", "Accept", "application/json", "X-Forwarded-For", "203.0.113.9")] = true
 		}
 	}
-	if len(pages) != 1 {
-		t.Errorf("the Internet gets %d different pages, want one", len(pages))
+	if len(pages) != 1 || len(refusals) != 1 {
+		t.Errorf("the Internet gets %d different pages and %d different answers in JSON, want one of each", len(pages), len(refusals))
 	}
 }
 

@@ -85,7 +85,7 @@ type API struct {
 	// offer it as a second audience.
 	FurtherEndpoint string
 
-	// Invitation answers a browser that opens an invitation link. If it is nil, all links get one page without a form.
+	// Invitation answers a request for the page or the offer of an invitation link. If it is nil, no link has a form.
 	Invitation api.Handler
 
 	// Policies keeps the delivery policies of the owners. If it is nil, they cannot set any.

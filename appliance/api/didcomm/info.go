@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"strconv"
-	"strings"
 
 	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/internal/invitation"
@@ -113,21 +112,19 @@ operator of this mailbox which Node URL to enter under Settings.
 // describe answers a GET of the endpoint. Invitation links lead here too, because they begin with the endpoint.
 func (a *API) describe(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Add("Vary", "Accept")
-	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	text := description
-	switch {
-	case !isFromBrowser(r):
-	case !invitation.IsLink(r.URL):
-		text += usage
-	case a.Invitation != nil:
+	isBrowser := invitation.AcceptsPage(r)
+	takesInvitation := isBrowser || invitation.PrefersJSON(r)
+	if takesInvitation && invitation.IsLink(r.URL) {
+		if a.Invitation == nil {
+			return invitation.ServeFixed(w, r)
+		}
 		return a.Invitation(w, r)
-	default:
-		return invitation.ServeFixed(w)
 	}
+	text := description
+	if isBrowser {
+		text += usage
+	}
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	_, err := io.WriteString(w, text)
 	return err
-}
-
-func isFromBrowser(r *http.Request) bool {
-	return strings.Contains(strings.ToLower(strings.Join(r.Header.Values("Accept"), ",")), "text/html")
 }

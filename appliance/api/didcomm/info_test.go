@@ -12,7 +12,7 @@ import (
 func TestTheEndpointExplainsItselfToABrowser(t *testing.T) {
 	const browser = "text/html,application/xhtml+xml,*/*;q=0.8"
 	fixed := httptest.NewRecorder()
-	if err := invitation.ServeFixed(fixed); err != nil {
+	if err := invitation.ServeFixed(fixed, httptest.NewRequest(http.MethodGet, "/", nil)); err != nil {
 		t.Fatal(err)
 	}
 	invitationPage := fixed.Body.String()
@@ -22,6 +22,7 @@ func TestTheEndpointExplainsItselfToABrowser(t *testing.T) {
 		{"a hostile one", "_oob=%zz<script>", browser, invitationPage, "text/html"},
 		{"the relay's own link", "", browser, description + usage, "text/plain"},
 		{"a program with an invitation", "_oob=e30", "*/*", description, "text/plain"},
+		{"a program that wants JSON, without an invitation", "", "application/json", description, "text/plain"},
 		{"a program", "", "", description, "text/plain"},
 	} {
 		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/didcomm?"+tt.query, nil)

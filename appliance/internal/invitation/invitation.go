@@ -1,5 +1,5 @@
-// Package invitation serves the page that a browser gets for an invitation link, decides which links get a form, and
-// redirects short links to it.
+// Package invitation answers an invitation link with a page for a browser, or with the form's offer as JSON for a
+// program. It decides which links get a form, and redirects short links to it.
 //
 // The form's script encrypts a message and deposits it as any sender does. The package never sees a message, and keeps
 // no state. It does not know the page's URL either, because proxies change the peer, the host and the path of a request.
@@ -60,22 +60,22 @@ type offer struct {
 	Lifetime    float64  `json:"lifetime"` // of mail, in seconds
 }
 
-// Serve answers a request for an invitation link with the form, or with the reason why the link has none.
+// Serve answers a request for an invitation link with the form or its offer, or with the reason why the link has none.
 func (f Form) Serve(w http.ResponseWriter, r *http.Request) error {
 	party, err := inviterOf(r.URL)
 	if err != nil {
-		return serveReason(w, damaged)
+		return serveReason(w, r, damaged)
 	}
 	i := slices.IndexFunc(party.Agreement, func(k did.AgreementKey) bool { return k.Curve == did.X25519 && k.Key != nil })
 	if i < 0 {
-		return serveReason(w, needsWallet)
+		return serveReason(w, r, needsWallet)
 	}
 	endpoints := f.allowedEndpoints(party)
 	if len(endpoints) == 0 {
-		return ServeFixed(w)
+		return ServeFixed(w, r)
 	}
 	key, owner := party.Agreement[i], party.ID.Canonical()
-	return serveForm(w, offer{
+	return serveForm(w, r, offer{
 		To: party.ID, KeyID: key.ID, Key: key.Key.Bytes(), Endpoints: endpoints,
 		UploadLimit: f.UploadLimit, Room: f.roomFor(r.Context(), owner), Lifetime: f.Lifetime(owner).Seconds(),
 	})

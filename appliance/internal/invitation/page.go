@@ -68,20 +68,34 @@ const (
 		"for this page, or update your browser. If that does not help, tell the person who gave you the link."
 )
 
-// ServeFixed serves the page without a form. It is the same for all links and all settings.
-func ServeFixed(w http.ResponseWriter) error { return serveReason(w, notOffered) }
+// ServeFixed answers that a link has no form. The response is the same for all links and all settings.
+func ServeFixed(w http.ResponseWriter, r *http.Request) error { return serveReason(w, r, notOffered) }
 
-func serveReason(w http.ResponseWriter, why reason) error { return serve(w, withoutForm(), why, nil) }
+// serveReason serves the page to every client that accepts it, even to one that prefers JSON. A wallet can trust that 200,
+// whereas a 404 may come from a proxy whose relay is off.
+func serveReason(w http.ResponseWriter, r *http.Request, why reason) error {
+	if PrefersJSON(r) && !AcceptsPage(r) {
+		return refuse(w, why)
+	}
+	return serve(w, withoutForm(), why, nil)
+}
 
 // serveUnknown answers a short link that leads nowhere.
-func serveUnknown(w http.ResponseWriter) error {
+func serveUnknown(w http.ResponseWriter, r *http.Request) error {
+	w.Header().Add("Vary", "Accept")
+	if PrefersJSON(r) {
+		return refuseUnknown(w)
+	}
 	setHeaders(w.Header(), unknownPolicy())
 	w.WriteHeader(http.StatusNotFound)
 	_, err := io.WriteString(w, unknown())
 	return err
 }
 
-func serveForm(w http.ResponseWriter, o offer) error {
+func serveForm(w http.ResponseWriter, r *http.Request, o offer) error {
+	if PrefersJSON(r) {
+		return serveOffer(w, o)
+	}
 	offerJSON, err := json.Marshal(o)
 	if err != nil {
 		return fmt.Errorf("encoding the offer of a form: %w", err)

@@ -56,17 +56,17 @@ func nameIn(path, basePath string) (name string, ok bool) {
 	return "", false
 }
 
-// Serve answers a request for a short link. A name without a form at one of the roots gets the page of an unknown name.
+// Serve answers a request for a short link. A name without a form at one of the roots gets the response for an unknown name.
 func (s ShortLinks) Serve(w http.ResponseWriter, r *http.Request) error {
 	if len(s.Roots) == 0 {
-		return serveUnknown(w)
+		return serveUnknown(w, r)
 	}
 	name, _ := nameIn(r.URL.Path, s.BasePath)
 	owner := s.Owner(name)
 	endpoints, _ := owner.FormEndpoints() // the visitor must not learn why there are none
 	targets := Targets(s.Roots, endpoints)
 	if len(targets) == 0 {
-		return serveUnknown(w)
+		return serveUnknown(w, r)
 	}
 	host := strings.TrimSuffix((&url.URL{Host: r.Host}).Hostname(), ".")
 	called := slices.IndexFunc(targets, func(t Target) bool { return strings.EqualFold(t.Host, host) })
