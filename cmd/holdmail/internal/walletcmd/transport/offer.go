@@ -26,6 +26,8 @@ const (
 	// answerTimeout is how long a server may be silent after it has been asked for the form.
 	answerTimeout = 15 * time.Second
 	maxPageBytes  = 1 << 20
+	// offerTypes names HTML too, because a relay of release 12 or earlier has the offer only in its page.
+	offerTypes = "application/json, text/html;q=0.9"
 )
 
 var (
@@ -50,8 +52,8 @@ type Offer struct {
 // Offer asks for the form of a recipient. The error wraps ErrNoOffer, or is like that of Send.
 func (l *Line) Offer(ctx context.Context, to did.ID) (offer Offer, err error) {
 	c := l.sender.newCall(l.endpoint, nil)
-	var page []byte
-	page, c.err = l.getForm(ctx, to)
+	var text []byte
+	text, c.err = l.getOffer(ctx, to)
 	answer, hasAnswered := errors.AsType[*client.Error](c.err)
 	switch {
 	case hasAnswered && deniesForm(answer):
@@ -61,12 +63,7 @@ func (l *Line) Offer(ctx context.Context, to did.ID) (offer Offer, err error) {
 	case c.err != nil:
 		return offer, l.sender.conclude(ctx, c, nil)
 	}
-	found := offerAttribute().FindSubmatch(page)
-	if found == nil {
-		return offer, ErrNoOffer
-	}
-	text, err := base64.StdEncoding.DecodeString(string(found[1]))
-	if err != nil || json.Unmarshal(text, &offer) != nil || offer.UploadLimit <= 0 {
+	if json.Unmarshal(text, &offer) != nil || offer.UploadLimit <= 0 {
 		return Offer{}, ErrNoOffer
 	}
 	return offer, nil
@@ -102,8 +99,8 @@ func (l *Line) Probe(ctx context.Context) Presence {
 	return Failing
 }
 
-// getForm returns the page at the recipient's invitation link. Any status but 200 is a *client.Error.
-func (l *Line) getForm(ctx context.Context, to did.ID) ([]byte, error) {
+// getOffer returns the JSON that the recipient's invitation link gives, or nil. Any status but 200 is a *client.Error.
+func (l *Line) getOffer(ctx context.Context, to did.ID) ([]byte, error) {
 	l.hasConnected.Store(false)
 	if err := l.open(ctx); err != nil {
 		return nil, err
@@ -127,7 +124,7 @@ func (l *Line) getForm(ctx context.Context, to did.ID) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	req.Header.Set("Accept", "text/html")
+	req.Header.Set("Accept", offerTypes)
 	res, err := (&http.Client{Transport: l.relay.HTTP.Transport, CheckRedirect: followWithinOrigin}).Do(req)
 	if failed, ok := errors.AsType[*url.Error](err); ok {
 		return nil, harmless{cli.Interrupted(ctx, failed.Err)} // the URL has the DID, which makes the error hard to read
@@ -135,17 +132,40 @@ func (l *Line) getForm(ctx context.Context, to did.ID) ([]byte, error) {
 	defer res.Body.Close()
 	silence.Stop()
 	if res.StatusCode != http.StatusOK {
-		seconds, _ := strconv.ParseUint(res.Header.Get("Retry-After"), 10, 31)
-		return nil, &client.Error{Status: res.StatusCode, RetryAfter: time.Duration(seconds) * time.Second}
+		return nil, &client.Error{Status: res.StatusCode, RetryAfter: retryAfter(res.Header)}
 	}
-	if !strings.Contains(res.Header.Get("Content-Type"), "html") { // it may be a stream without an end
+	mediaType := strings.ToLower(res.Header.Get("Content-Type"))
+	isJSON := strings.HasPrefix(mediaType, "application/json")
+	if !isJSON && !strings.Contains(mediaType, "html") { // it may be a stream without an end
 		return nil, nil
 	}
-	page, err := io.ReadAll(timer.Reader(io.LimitReader(res.Body, maxPageBytes)))
+	body, err := io.ReadAll(timer.Reader(io.LimitReader(res.Body, maxPageBytes)))
 	if err != nil {
 		return nil, harmless{fmt.Errorf("the answer was cut off: %w", cli.Interrupted(ctx, err))}
 	}
-	return page, nil
+	if isJSON {
+		return body, nil
+	}
+	return offerIn(body), nil
+}
+
+// offerIn returns the JSON in the attribute data-offer of a page, or nil.
+func offerIn(page []byte) []byte {
+	found := offerAttribute().FindSubmatch(page)
+	if found == nil {
+		return nil
+	}
+	text, err := base64.StdEncoding.DecodeString(string(found[1]))
+	if err != nil {
+		return nil
+	}
+	return text
+}
+
+// retryAfter returns the seconds that Retry-After names, or 0.
+func retryAfter(h http.Header) time.Duration {
+	seconds, _ := strconv.ParseUint(h.Get("Retry-After"), 10, 31)
+	return time.Duration(seconds) * time.Second
 }
 
 // link returns the recipient's invitation link at the relay, without a persona that the sender has chosen.

@@ -43,6 +43,10 @@ func TestWhatAnAnswerSaysAboutTheOffer(t *testing.T) {
 		status     int
 		body, want string
 	}{
+		{200, `{"uploadLimit":7,"room":8,"lifetime":9}`, "7"},
+		{200, `{"status":"ok"}`, "none"},
+		{200, `{"uploadLimit":7`, "none"},
+		{404, `{"error":"no such route"}`, "down"},
 		{200, form, "7"},
 		{200, strings.ReplaceAll(form, `"`, ""), "7"},
 		{200, formWith(""), "none"},
@@ -59,8 +63,12 @@ func TestWhatAnAnswerSaysAboutTheOffer(t *testing.T) {
 		{530, "", "down"},
 	} {
 		relay := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if want := invited.Invitation("/didcomm"); r.RequestURI != want || r.Header.Get("Accept") != "text/html" {
-				t.Errorf("the query is %s for %q, want %s for text/html", r.RequestURI, r.Header.Get("Accept"), want)
+			const types = "application/json, text/html;q=0.9" // release 12 looks for text/html in it
+			if want := invited.Invitation("/didcomm"); r.RequestURI != want || r.Header.Get("Accept") != types {
+				t.Errorf("the query is %s for %q, want %s for %q", r.RequestURI, r.Header.Get("Accept"), want, types)
+			}
+			if strings.HasPrefix(tt.body, "{") {
+				w.Header().Set("Content-Type", "application/json; charset=utf-8")
 			}
 			w.WriteHeader(tt.status)
 			io.WriteString(w, tt.body)
