@@ -14,9 +14,6 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/replay"
 )
 
-// knowsOwed is the hooks version of the first pull that can leave out a target of a replay.
-const knowsOwed = 3
-
 // question is the reason why a replay needs the owner's yes.
 type question string
 
@@ -60,9 +57,6 @@ func idsOf(e journal.Entry) []string { return []string{strconv.FormatUint(e.Numb
 // replayOwed replays a delivery to the targets that have not had its event. It returns a question if all have had it, or if a
 // failed one may have had the event from a resend that pull cannot recognise.
 func (s *server) replayOwed(stored history.Request) ([]journal.Entry, error) {
-	if errors.Is(s.flags.CheckPull(s.ctx, knowsOwed), errors.ErrUnsupported) {
-		return nil, question("An older holdmail pull is running, which does not check whether the program has had this event.")
-	}
 	if err := s.checkEqual(stored); err != nil {
 		return nil, err
 	}
