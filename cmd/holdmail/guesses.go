@@ -29,8 +29,8 @@ var guesses = map[string]func() string{
 		return "to see the link with which anybody can write to you: holdmail identity show --link"
 	},
 	"whoami":      func() string { return "to see your address: holdmail identity show" },
-	"upgrade":     upgrade.Linked{Version: version, CommitTime: commitTime}.Advice,
-	"update":      upgrade.Linked{Version: version, CommitTime: commitTime}.Advice,
+	"upgrade":     upgradeAdvice,
+	"update":      upgradeAdvice,
 	"uninstall":   upgrade.Removal,
 	"hook add":    func() string { return "to create a hook: holdmail hook new NAME" },
 	"config list": func() string { return "to see the settings: " + relayHere().Command("config show") },
@@ -75,3 +75,6 @@ func relayOrPull(purpose, relay, pullService, pullByHand string) string {
 
 // relayHere returns how this machine's relay is installed. Only its socket shows a relay that runs by hand beside systemd.
 func relayHere() status.Installation { return cmp.Or(installed.HowAt(""), installed.How()) }
+
+// upgradeAdvice reads the version when it is called, and not when the package starts.
+func upgradeAdvice() string { return upgrade.Linked{Version: version, CommitTime: commitTime}.Advice() }
