@@ -39,8 +39,11 @@ func (r *renewal) run(ctx context.Context, socket string) (status.Snapshot, erro
 	r.before = slices.DeleteFunc(slices.Clone(s.Certificates), func(c status.Certificate) bool {
 		return c.File != "" || r.only != nil && !slices.Contains(r.only, c.Domain)
 	})
-	if err := r.checkForce(); err != nil || !slices.ContainsFunc(s.Certificates, r.isPending) {
-		return s, err
+	if r.force && len(r.before) == 0 {
+		return s, errors.New("the relay does not order certificates, so it cannot replace one: see docs/https.md")
+	}
+	if !slices.ContainsFunc(s.Certificates, r.isPending) {
+		return s, nil
 	}
 	signal := unix.SIGUSR1
 	if r.force {
@@ -60,19 +63,6 @@ func (r *renewal) run(ctx context.Context, socket string) (status.Snapshot, erro
 	return s, nil
 }
 
-// checkForce returns an error if force is set, and the relay cannot follow it.
-func (r *renewal) checkForce() error {
-	switch {
-	case r.force && len(r.before) == 0:
-		return errors.New("the relay does not order certificates, so it cannot replace one: see docs/https.md")
-	case r.force && slices.ContainsFunc(r.before, isOfOlderRelay):
-		return errors.New("the running relay is an older version, which cannot replace a fresh certificate: restart it with this version")
-	}
-	return nil
-}
-
-func isOfOlderRelay(c status.Certificate) bool { return c.Expires != nil && c.Renewal == nil }
-
 // old returns a certificate as it was before the request, if the relay orders it.
 func (r *renewal) old(c status.Certificate) (old status.Certificate, ok bool) {
 	i := slices.IndexFunc(r.before, func(old status.Certificate) bool { return old.Domain == c.Domain })
@@ -88,9 +78,9 @@ func (r *renewal) isPending(c status.Certificate) bool {
 	switch {
 	case !ok, c.Limited, c.LastFailure != nil && !sameTime(c.LastFailure, old.LastFailure):
 		return false
-	case isReplaced(old, c), isOfOlderRelay(c):
+	case isReplaced(old, c):
 		return c.LastFailure != nil
-	case c.Expires == nil, r.force, c.Renewal.Due:
+	case c.Expires == nil, c.Renewal == nil, r.force, c.Renewal.Due: // a first certificate can show before its plan
 		return true
 	}
 	return old.Renewal != nil && c.Renewal.Asked.Equal(old.Renewal.Asked)
@@ -138,8 +128,6 @@ func (r *renewal) result(c status.Certificate, now time.Time) (string, error) {
 		return "", fmt.Errorf("the order for %s has failed; holdmail doctor says what to do", domain)
 	case isReplaced(old, c):
 		return domain + " has a new certificate", nil
-	case isOfOlderRelay(c):
-		return domain + " keeps its certificate: the running relay is an older version, which does not ask the ACME server", nil
 	case c.Renewal.Unanswered != "":
 		return "", fmt.Errorf("asking about the certificate for %s: %s; the certificate stays", domain, terminal.Line(c.Renewal.Unanswered))
 	}

@@ -7,19 +7,23 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
-func TestRenewWaitsForNothingThatAnOlderRelayCannotDo(t *testing.T) {
-	fresh := status.Certificate{Domain: "a.example", Expires: new(time.Now())}
+func TestRenewWaitsForACertificateAndItsPlan(t *testing.T) {
 	failed := status.Certificate{Domain: "a.example", LastFailure: new(time.Now())}
-	r := renewal{before: []status.Certificate{fresh}}
-	if _, err := r.result(fresh, time.Now()); err != nil {
-		t.Errorf("a fresh certificate: %v, want no error", err)
-	}
-	r.force = true
-	if r.checkForce() == nil {
-		t.Error("force is accepted, want an error")
-	}
-	r = renewal{before: []status.Certificate{failed}}
-	if !r.isPending(failed) || r.isPending(fresh) {
-		t.Errorf("pending: %t with the old failure, %t with a certificate; want only the first", r.isPending(failed), r.isPending(fresh))
+	unplanned := status.Certificate{Domain: "a.example", Expires: new(time.Now())}
+	planned := status.Certificate{Domain: "a.example", Expires: unplanned.Expires, Renewal: &status.Renewal{Serial: "1"}}
+	for _, tt := range []struct {
+		name        string
+		before, now status.Certificate
+		want        bool
+	}{
+		{"the old failure", failed, failed, true},
+		{"a certificate after a failure", failed, unplanned, false},
+		{"the same certificate without a plan", unplanned, unplanned, true},
+		{"the same certificate with its plan", unplanned, planned, false},
+	} {
+		r := renewal{before: []status.Certificate{tt.before}}
+		if got := r.isPending(tt.now); got != tt.want {
+			t.Errorf("%s: pending = %t, want %t", tt.name, got, tt.want)
+		}
 	}
 }
