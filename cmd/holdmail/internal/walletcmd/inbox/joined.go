@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -56,16 +55,12 @@ func (j Joined) Save(folder string) (string, error) {
 	if folder == j.Inbox.FilesOf(j.Letter) { // a new letter may get another number at the next try
 		staging = j.Inbox.path(filesFolder)
 	}
-	j.Inbox.removeUnjoined(staging)
+	removeUnjoined(staging)
 	if path := j.Find(folder); path != "" {
 		return path, nil
 	}
 	if err := owned.MakeFolder(staging); err != nil {
 		return "", err
-	}
-	if lock, err := j.Inbox.openOldJoinLock(); err == nil {
-		defer lock.Close()
-		filelock.Wait(lock, filelock.Shared)
 	}
 	f, err := createUnjoined(staging)
 	if err != nil {
@@ -133,27 +128,13 @@ func createUnjoined(folder string) (*os.File, error) {
 	}
 }
 
-// openOldJoinLock opens the lock that release 11 takes in place of the unfinished file's. That release may still follow the
-// same inbox after an upgrade. The lock is missing until a letter has claimed parts.
-func (in Inbox) openOldJoinLock() (*os.File, error) {
-	return filelock.OpenFolder(in.path(sendersFolder))
-}
-
 // removeUnjoined removes the unfinished files in a folder that no command is joining.
-func (in Inbox) removeUnjoined(folder string) {
+func removeUnjoined(folder string) {
 	files, _ := os.ReadDir(folder) // what stays only takes up space
-	files = slices.DeleteFunc(files, func(f fs.DirEntry) bool { return !strings.HasPrefix(f.Name(), joiningPrefix) || !f.Type().IsRegular() })
-	if len(files) == 0 {
-		return
-	}
-	if lock, err := in.openOldJoinLock(); err == nil {
-		defer lock.Close()
-		if errors.Is(filelock.Try(lock, filelock.Exclusive), filelock.ErrBusy) {
-			return
-		}
-	}
 	for _, f := range files {
-		removeUnlessLocked(filepath.Join(folder, f.Name()))
+		if strings.HasPrefix(f.Name(), joiningPrefix) && f.Type().IsRegular() {
+			removeUnlessLocked(filepath.Join(folder, f.Name()))
+		}
 	}
 }
 

@@ -3,7 +3,6 @@ package inbox
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
-	"github.com/holdmail/holdmail/storage/filelock"
 )
 
 // interrupted writes its text after it has called a function.
@@ -63,35 +61,17 @@ func TestTwoIdentitiesShareAFolder(t *testing.T) {
 }
 
 func TestNoMomentOfAJoinIsOpenToAnotherIdentity(t *testing.T) {
-	shared, ann, ben := t.TempDir(), Inbox(t.TempDir()), Inbox(t.TempDir())
+	shared, ann := t.TempDir(), Inbox(t.TempDir())
 	var cleaning sync.WaitGroup
 	defer cleaning.Wait()
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	cleaning.Go(func() {
 		for ctx.Err() == nil {
-			ben.removeUnjoined(shared)
+			removeUnjoined(shared)
 		}
 	})
 	for i := range 100 {
 		os.Remove(join(t, ann, shared, fmt.Sprint(i), func() {}))
-	}
-}
-
-func TestAJoinGoesBesideOneOfRelease11(t *testing.T) {
-	in, folder := Inbox(t.TempDir()), t.TempDir()
-	wallettest.WantError(t, os.Mkdir(in.path("senders"), 0o700), "")
-	old, err := filelock.OpenFolder(in.path("senders"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer old.Close()
-	unfinished := filepath.Join(folder, joiningPrefix+"OLD")
-	wallettest.WantError(t, errors.Join(filelock.Try(old, filelock.Shared), os.WriteFile(unfinished, nil, 0o600)), "")
-	join(t, in, folder, "hi", func() {
-		err = cmp.Or(filelock.Unlock(old), filelock.Try(old, filelock.Exclusive))
-	})
-	if !paths.IsTaken(unfinished) || !errors.Is(err, filelock.ErrBusy) {
-		t.Errorf("the old release's file stays: %t, and its lock for a removal gives %v; want true and ErrBusy", paths.IsTaken(unfinished), err)
 	}
 }
