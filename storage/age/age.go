@@ -34,10 +34,6 @@ type Clock struct {
 // maxOff is how long a board may have been off. A clock that is further ahead is wrong.
 const maxOff = 2 * 365 * 24 * time.Hour
 
-// skippedNote follows the name of the boot in a record whose anchor may be of another boot. Without it, an earlier release
-// would add the time since the anchor, also to newer mail.
-const skippedNote = "\nskipped"
-
 // anchor ties a synchronised wall-clock time to an age.
 type anchor struct {
 	wall time.Time // zero if the wall clock was never synchronised
@@ -119,15 +115,11 @@ func (a *Clock) Save() []byte {
 	if !a.anchor.wall.IsZero() {
 		wall = a.anchor.wall.UnixMilli()
 	}
-	b := make([]byte, 0, 32+36+len(skippedNote))
+	b := make([]byte, 0, 32+36)
 	for _, v := range []int64{a.counted.Milliseconds(), a.at.Milliseconds(), wall, a.anchor.age.Milliseconds()} {
 		b = binary.BigEndian.AppendUint64(b, uint64(v))
 	}
-	b = append(b, a.clock.Boot()...)
-	if wall != 0 && !a.exact {
-		b = append(b, skippedNote...)
-	}
-	return b
+	return append(b, a.clock.Boot()...)
 }
 
 // Raise makes the age at least d, which another process has measured.
@@ -159,7 +151,7 @@ func SameBoot(clock storage.Clock, saved []byte) bool {
 	if len(saved) < 32 {
 		return false
 	}
-	boot, _, _ := strings.Cut(string(saved[32:]), "\n")
+	boot, _, _ := strings.Cut(string(saved[32:]), "\n") // a stored record may have a note after the name of its boot
 	return boot != "" && boot == clock.Boot() && clock.Elapsed() >= millis(saved[8:])
 }
 

@@ -53,6 +53,21 @@ func TestAPauseCountsOnlyWithinOneBoot(t *testing.T) {
 	}
 }
 
+func TestANoteAfterTheBootOfAStoredRecordChangesNoAge(t *testing.T) {
+	for _, note := range []string{"\nskipped", "\npending"} {
+		machine, a := afterAnHour(t)
+		saved := append(a.Save(), note...)
+		machine.Advance(time.Hour)
+		if a, known := restore(t, machine, saved); a.Age() != 2*time.Hour || !known {
+			t.Errorf("%q in the same boot: the age is %v, and known is %v; want 2h and true", note, a.Age(), known)
+		}
+		machine.Reboot("boot-2", year)
+		if a, known := restore(t, machine, saved); a.Age() != time.Hour || known {
+			t.Errorf("%q in a new boot: the age is %v, and known is %v; want 1h and false", note, a.Age(), known)
+		}
+	}
+}
+
 func TestBootsWithoutAnIDAreNotTheSame(t *testing.T) {
 	machine, _ := afterAnHour(t)
 	machine.Reboot("", 0)
