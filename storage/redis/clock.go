@@ -127,7 +127,7 @@ func (s *Store) tryJoining(c redis.Conn) (*age.Clock, error) {
 	if !sure || timeline == noTimeline || r.checkpoint.state == pending {
 		timeline = newTimeline()
 	}
-	if err := s.saveCheckpoint(c, own, r.timeline, timeline, running, !known); err != nil {
+	if err := s.saveCheckpoint(c, own, r.timeline, timeline, running); err != nil {
 		return nil, err
 	}
 	if !known {
@@ -138,11 +138,10 @@ func (s *Store) tryJoining(c redis.Conn) (*age.Clock, error) {
 	return own, err
 }
 
-// saveCheckpoint saves a checkpoint on the timeline to. It returns errOtherTimeline unless the store is on the timeline
-// from. guessed means that own may lack time that has passed.
-func (s *Store) saveCheckpoint(c redis.Conn, own *age.Clock, from, to string, state relayState, guessed bool) error {
+// saveCheckpoint saves a checkpoint on the timeline to. It returns errOtherTimeline unless the store is on the timeline from.
+func (s *Store) saveCheckpoint(c redis.Conn, own *age.Clock, from, to string, state relayState) error {
 	own.Raise(0) // brings the record up to date
-	_, err := run(c, "save_checkpoint", own.Age(), clockArgument(from, own, time.Time{}), to, s.opts.Clock.Now().UnixMilli(), string(state), guessed)
+	_, err := run(c, "save_checkpoint", own.Age(), clockArgument(from, own, time.Time{}), to, s.opts.Clock.Now().UnixMilli(), string(state))
 	return err
 }
 
@@ -155,7 +154,7 @@ func (s *Store) leaveTimeline() {
 	// After a failure the store is as after a crash.
 	_ = s.runQuietly(func(c redis.Conn) error {
 		timeline := *s.clock.timeline.Load()
-		return s.saveCheckpoint(c, own, timeline, timeline, stopped, false)
+		return s.saveCheckpoint(c, own, timeline, timeline, stopped)
 	})
 }
 
@@ -309,7 +308,7 @@ func (s *Store) syncClock(c redis.Conn) (clockReading, error) {
 	timeline := r.timeline
 	if moved && (timeline == noTimeline || r.checkpoint.state == pending) {
 		timeline = newTimeline() // the time that is pending would shorten the life of this relay's mail
-		if err := s.saveCheckpoint(c, own, r.timeline, timeline, running, false); err != nil {
+		if err := s.saveCheckpoint(c, own, r.timeline, timeline, running); err != nil {
 			return r, err
 		}
 	}
@@ -338,7 +337,7 @@ func (s *Store) watchClock(c redis.Conn) error {
 	if err != nil || r.isRecent() && r.sinceCheckpoint() < s.checkpointInterval() && r.checkpoint.state == running && agree(own.Age(), r.estimate()) {
 		return err
 	}
-	return s.saveCheckpoint(c, own, timeline, timeline, running, false)
+	return s.saveCheckpoint(c, own, timeline, timeline, running)
 }
 
 // checkpointInterval returns how often the checkpoint is renewed. That is a small part of the life of mail, because a relay

@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	client "github.com/gomodule/redigo/redis"
-
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/redis"
@@ -176,33 +174,22 @@ func TestAClockThatIsSetLateShortensNoMailOfOthers(t *testing.T) {
 	s.want(b, "new")
 }
 
-// saveAsOlderRelay writes what a relay without timelines writes with each change.
-func (s *site) saveAsOlderRelay(age time.Duration) {
-	record := binary.BigEndian.AppendUint64(nil, uint64(age.Milliseconds()))
-	s.server.Do(s, "HSET", "holdmail:store", "clock", append(append(record, make([]byte, 24)...), "older machine"...))
-}
-
-func TestARelayOfAnOlderVersionMayBeAhead(t *testing.T) {
+// Release 2 has saved the age only in the field clock. Releases 3 to 12 may have left the fields of a lead beside it.
+func TestTheAgeOfAStoreWithoutATimelineContinues(t *testing.T) {
 	t.Parallel()
+	const stored = 100 * time.Hour
+	record := binary.BigEndian.AppendUint64(nil, uint64(stored.Milliseconds()))
+	record = append(append(record, make([]byte, 24)...), "another machine"...)
 	s := newSite(t)
-	s.server.Do(t, "HSET", "holdmail:store", "secret", "secret")
-	s.saveAsOlderRelay(100 * time.Hour)
-	c, err := client.Dial("unix", s.server.URL[len("unix://"):])
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	channel := s.server.Text(t, "EVAL", "return 'holdmail:' .. redis.sha1hex('secretchannel'):sub(1, 16)", 0)
-	if _, err := c.Do("SUBSCRIBE", channel); err != nil {
-		t.Fatal(err)
-	}
+	s.server.Do(t, "HSET", "holdmail:store", "secret", "secret", "clock", record, "lead clock", record, "lead until", (stored + time.Hour).Milliseconds())
 	e := s.relay(s.machine(false, 0))
-	deposit(t, e, "before", ann)
-	s.saveAsOlderRelay(100*time.Hour + 59*time.Minute)
-	deposit(t, e, "after", ann)
-	s.saveAsOlderRelay(101*time.Hour + 58*time.Minute)
-	s.want(e, "before", "after")
-	s.saveAsOlderRelay(102 * time.Hour)
+	if age, err := e.Rows.Age(t.Context(), true); age != stored || err != nil {
+		t.Errorf("the age is %v, %v; want %v", age, err, stored)
+	}
+	deposit(t, e, "new", ann)
+	s.pass(59 * time.Minute)
+	s.want(e, "new")
+	s.pass(2 * time.Minute)
 	s.want(e)
 }
 

@@ -25,7 +25,7 @@ local function read_foreign(recipient, id)
   end
   local ttl = call('PTTL', message_key(recipient, id))
   if ttl < 0 then ttl = 7 * 24 * 60 * 60 * 1000 end
-  return {size = envelope_size(raw), expires = now + lead + ttl, received = arrival_in(raw), from = '', new = false, room = 0}
+  return {size = envelope_size(raw), expires = now + ttl, received = arrival_in(raw), from = '', new = false, room = 0}
 end
 
 -- index_foreign gives messages of the reference service the next places. A relay may still add the time for which its

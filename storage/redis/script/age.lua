@@ -1,16 +1,11 @@
--- The age of the store is the caller's age, or the highest one that a relay has saved, so it never goes back. Relays
--- of older versions read and write only the field clock, which begins with their age.
+-- The age of the store is the caller's age, or the highest one that a relay has saved, so it never goes back. A store
+-- of release 2 has only the field clock, which begins with its age.
 local no_timeline = '----------------'
 local timeline, listing_time, clock = ARGV[3]:sub(1, #no_timeline), ARGV[3]:sub(#no_timeline + 1, #no_timeline + 8), ARGV[3]:sub(#no_timeline + 9)
 local lists_expired = listing_time ~= '\0\0\0\0\0\0\0\0' -- it is then the caller's wall-clock time
 local own_age, saved_age = tonumber(ARGV[2]), tonumber(head.age) or 0
 local clock_age = head.clock and #head.clock >= 8 and struct.unpack('>I8', head.clock) or 0
 local now = math.max(own_age, saved_age, clock_age)
-
--- A relay of an older version saves its age every hour. Until it has done so, it may be ahead by that much, and
--- new records get that time in addition. The field "lead clock" tells our own writes from that relay's writes.
-local max_lead = 60 * 60 * 1000
-local lead = head.lead_until and head.clock == head.lead_clock and now < tonumber(head.lead_until) and max_lead or 0
 
 -- server_time returns the time of the server's clock, in milliseconds.
 local function server_time()
@@ -24,10 +19,8 @@ local function save_clock()
   if clock_saved then return end
   if own_age == now then
     call('HSET', 'holdmail:store', 'age', ARGV[2], 'clock', clock)
-    if lead > 0 then call('HSET', 'holdmail:store', 'lead clock', clock) end
   else
     call('HSET', 'holdmail:store', 'age', string.format('%.0f', now))
   end
-  if head.lead_until and lead == 0 then call('HDEL', 'holdmail:store', 'lead until', 'lead clock') end
   clock_saved = true
 end

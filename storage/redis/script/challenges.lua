@@ -9,7 +9,7 @@ function calls.issue()
   end
   if call('ZCARD', 'holdmail:challenges') >= max then return refuse('holdmail:challenges') end
   call('SET', challenge_key(challenge), '1', 'PX', ttl)
-  call('ZADD', 'holdmail:challenges', now + lead + ttl, challenge)
+  call('ZADD', 'holdmail:challenges', now + ttl, challenge)
   save()
   return {'ok'}
 end

@@ -7,12 +7,6 @@ function calls.read_clock()
   return {'ok', head.timeline or no_timeline, now, head.clock or '', server_time(), m[1] or 0, m[2] or 0, m[3] or 0, m[4] or '', m[5] == m[6] and 1 or 0}
 end
 
--- has_subscriber reports whether a relay listens to the others.
-local function has_subscriber()
-  local found = redis.pcall('PUBSUB', 'NUMSUB', 'holdmail:' .. redis.sha1hex(secret .. 'channel'):sub(1, 16))
-  return found.err ~= nil or found[2] > 0
-end
-
 -- lower_skew keeps the lowest skew that a checkpoint has shown: see sweep.lua. Relays of older versions keep none, so the
 -- keys of their mail must be measured.
 local function lower_skew()
@@ -22,17 +16,13 @@ local function lower_skew()
   if not m[1] and call('EXISTS', 'holdmail:expiry') == 1 then call('HSET', 'holdmail:store', 'measured until', 0) end
 end
 
--- save_checkpoint makes a checkpoint, and may begin a new timeline. If the age is a guess and the store has no timeline
--- yet, a relay of an older version may be ahead by the time since its last write.
+-- save_checkpoint makes a checkpoint, and may begin a new timeline.
 function calls.save_checkpoint()
   use_reserve()
-  local timeline, wall, state, guessed = text(), text(), text(), text() == '1'
+  local timeline, wall, state = text(), text(), text()
   save_clock()
   lower_skew()
   call('HSET', 'holdmail:store', 'line', timeline, 'mark age', ARGV[2], 'mark time', string.format('%.0f', server_time()),
     'mark wall', wall, 'mark state', state, 'mark run', call('HGET', 'holdmail:store', 'run') or '')
-  if guessed and not head.timeline and has_subscriber() then
-    call('HSET', 'holdmail:store', 'lead until', string.format('%.0f', now + max_lead), 'lead clock', call('HGET', 'holdmail:store', 'clock') or '')
-  end
   return {'ok'}
 end

@@ -68,7 +68,7 @@ local function keep(e, ids, slack)
   for _, r in ipairs(e.to) do
     local id = r.id or id_of(r.name, sequence)
     write_message(message_key(r.name, id), '{"id":"' .. id .. '","recipient":' .. r.json, e.rest, seconds)
-    index(r.name, id, {sequence = sequence, size = e.size, expires = now + lead + e.ttl, received = e.received, from = e.from, new = r.new,
+    index(r.name, id, {sequence = sequence, size = e.size, expires = now + e.ttl, received = e.received, from = e.from, new = r.new,
       room = e.room, extra = r.extra, shortened = e.shortened})
     if call('TTL', inbox_key(r.name)) < seconds then call('EXPIRE', inbox_key(r.name), seconds) end
     if noted then call('HSET', note_key(sequence) .. ':copies', r.name, id) end
@@ -76,7 +76,7 @@ local function keep(e, ids, slack)
   end
   if noted then
     call('HSET', note_key(sequence), 'note', e.note, 'room', e.room, 'size', e.size - e.room, 'received', e.received,
-      'expires', now + lead + e.ttl, 'from', e.from)
+      'expires', now + e.ttl, 'from', e.from)
     call('ZADD', 'holdmail:notes', sequence, sequence)
   end
 end

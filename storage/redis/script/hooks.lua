@@ -40,13 +40,13 @@ function calls.add_delivery()
   if not within('holdmail:deliveries:totals', total_of, #sealed, 1, all) or not within('holdmail:deliveries:totals', hook .. ' ', #sealed, 1, own) then
     return {is_expired('holdmail:deliveries:expiry') and 'expired' or 'full'}
   end
-  call('HSET', delivery_key(id), 'hook', hook, 'received', received, 'size', #sealed, 'expires', now + lead + ttl, 'sealed', sealed)
+  call('HSET', delivery_key(id), 'hook', hook, 'received', received, 'size', #sealed, 'expires', now + ttl, 'sealed', sealed)
   call('ZADD', 'holdmail:deliveries', 0, id)
   if computer ~= '' then
     call('HSET', delivery_key(id), 'computer', computer)
     call('ZADD', index_of(computer), 0, id)
   end
-  call('ZADD', 'holdmail:deliveries:expiry', now + lead + ttl, id)
+  call('ZADD', 'holdmail:deliveries:expiry', now + ttl, id)
   for _, part in ipairs(parts(hook, computer)) do count('holdmail:deliveries:totals', part, #sealed, 1) end
   if id > (call('HGET', 'holdmail:store', 'delivery') or '') then call('HSET', 'holdmail:store', 'delivery', id) end
   save()

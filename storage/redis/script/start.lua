@@ -10,8 +10,7 @@ local call, ARGV = redis.call, ARGV -- a batch gives each call its own ARGV
 local position = 3
 local calls = {} -- by name
 local secret, head = nil, {}
-secret, head.timeline, head.age, head.clock, head.lead_until, head.lead_clock =
-  unpack(call('HMGET', 'holdmail:store', 'secret', 'line', 'age', 'clock', 'lead until', 'lead clock'))
+secret, head.timeline, head.age, head.clock = unpack(call('HMGET', 'holdmail:store', 'secret', 'line', 'age', 'clock'))
 
 local function text()
   position = position + 1
