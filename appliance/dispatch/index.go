@@ -32,7 +32,6 @@ type index struct {
 	maxBytes int
 
 	discarded atomic.Bool
-	used      atomic.Bool // it has entries
 
 	mu      sync.Mutex      // guards changed
 	changed map[string]bool // ids of notes that workers may have changed
@@ -108,7 +107,6 @@ func (x *index) use(ctx context.Context, exact bool, f func(*indexed)) error {
 		x.clear()
 		err = x.readNew(ctx)
 	}
-	x.used.Store(len(x.backlogs) > 0)
 	f(&x.indexed)
 	return err
 }

@@ -284,8 +284,6 @@ func TestAReportAfterAFailoverReadsAllNotes(t *testing.T) {
 	j, peers := job{Mailbox: ann, Plan: p}, &failingOver{}
 	notes := &oneNote{NotedEnvelope: storage.NotedEnvelope{ID: "1", Note: j.deadLetter("refused")}, expires: time.Hour}
 	s := New(Options{Store: notes, Peers: peers})
-	s.lease.time = 24 * time.Hour
-	s.JobsStoredElsewhere([]byte(loggingText))
 	wantFigures(t, s, 0, 1)
 	notes.Note = j.encode()
 	wantFigures(t, s, 0, 1)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"math"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,9 +32,6 @@ const (
 	// JobsTopic is the topic of the messages for which Peers call JobsStoredElsewhere.
 	JobsTopic = "jobs"
 
-	// loggingText on that topic means that the relay with the lease records its changes to notes, as older versions do not.
-	loggingText = "logging"
-
 	leaseLock = "dispatch"
 	// leaseTime is how long a relay may send after it has last renewed its lease.
 	leaseTime = 10 * time.Second
@@ -45,7 +41,7 @@ const (
 	// disk of the store.
 	restAfter = time.Minute
 	// maxRestingNotes is how many dead letters an outbox may have and still count as empty. While no relay has the lease,
-	// each look for work and each report reads them all.
+	// each look for work reads them all.
 	maxRestingNotes = 100
 )
 
@@ -54,17 +50,10 @@ const (
 type lease struct {
 	time time.Duration
 	end  atomic.Int64 // the clock is clock.System.Elapsed, which includes the time in suspend
-	// logged is until when the relay with the lease is known to record its changes to notes, on the same clock.
-	logged atomic.Int64
 
 	// Only the goroutine of Run uses the rest.
 	needed    time.Time // is when Run began, or last saw an envelope to send
 	isResting bool      // this relay has given the lease back for lack of work, and has not seen another relay with it since
-}
-
-// isLogged reports whether the store knows the changes that the relay with the lease makes to notes.
-func (l *lease) isLogged() bool {
-	return l.left() > 0 || clock.System{}.Elapsed() < time.Duration(l.logged.Load())
 }
 
 var errLeaseOver = errors.New("another relay may be sending this envelope now")
@@ -93,17 +82,11 @@ func (b leasedBody) WriteTo(w io.Writer) (int64, error) {
 	return n, err
 }
 
-// JobsStoredElsewhere is called with the messages of other relays on JobsTopic, above all when they have stored an
+// JobsStoredElsewhere is called with the messages of other relays on JobsTopic, which say that they have stored an
 // envelope with a job. It does not block.
-func (s *Service) JobsStoredElsewhere(text []byte) {
-	switch {
-	case s.lease.left() > 0:
+func (s *Service) JobsStoredElsewhere([]byte) {
+	if s.lease.left() > 0 {
 		s.JobsStored()
-	case string(text) == loggingText:
-		if !s.lease.isLogged() {
-			s.discardIndexes()
-		}
-		s.lease.logged.Store(int64(clock.System{}.Elapsed() + s.lease.time/2))
 	}
 }
 
@@ -230,10 +213,7 @@ func (s *Service) keepLease(ctx context.Context, stop func(), restarts int64) {
 			return
 		}
 		over.Reset(s.lease.left())
-		s.JobsStored()                                                                      // the message of another relay may have been lost
-		if slices.ContainsFunc(s.indexes(), func(x *index) bool { return x.used.Load() }) { // with empty indexes, a report has little to read
-			s.Peers.Tell(JobsTopic, []byte(loggingText))
-		}
+		s.JobsStored() // the message of another relay may have been lost
 		if now := s.restarts(); now != restarts {
 			restarts = now
 			select {

@@ -187,14 +187,14 @@ func TestARelayWithoutTheLeaseReportsWhatTheOtherHasDone(t *testing.T) {
 	for i := range 20 {
 		sender.deposit(fmt.Sprint(i), "friend")
 	}
-	for range 2 { // a relay of an older version may be sending
+	for _, want := range []int64{20, 0} {
 		wantFigures(t, other.service, 20, 0)
-		if n := reads.Swap(0); n != 20 {
-			t.Errorf("before the sender is known, a report reads %d notes, want all", n)
+		if n := reads.Swap(0); n != want {
+			t.Errorf("while no relay has the lease, a report reads %d notes, want %d", n, want)
 		}
 	}
 	sender.run()
-	w.eventually("the sender is known", other.service.lease.isLogged)
+	w.eventually("the sender has the lease", func() bool { return sender.service.lease.left() > 0 })
 	wantFigures(t, other.service, 20, 0)
 	reads.Store(0)
 	sender.deposit("one more", "friend")

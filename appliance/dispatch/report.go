@@ -21,9 +21,6 @@ const failingFor = 24 * time.Hour
 
 // eachBacklog calls f with the backlogs of a mailbox; "" means all mailboxes. There may be several for one key.
 func (s *Service) eachBacklog(ctx context.Context, mailbox string, f func(*backlog)) error {
-	if !s.lease.isLogged() {
-		s.discardIndexes()
-	}
 	hash := maphash.String(s.seed, mailbox)
 	for _, x := range s.indexes() {
 		last, full := "", false
