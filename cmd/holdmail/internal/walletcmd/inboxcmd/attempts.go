@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -19,6 +20,8 @@ const (
 	tokenHeader = "Holdmail-Token"
 	// transferTimeout is how long the files may stand still, as in a tunnel that has broken without a word.
 	transferTimeout = time.Minute
+	// maxAttempts is how many attempts are remembered, unless more than that are being submitted.
+	maxAttempts = 100
 )
 
 var (
@@ -46,7 +49,8 @@ type ticket struct {
 	Refusal string `json:"refusal"` // why the draft cannot be sent, or ""
 }
 
-// outcome is the result of an attempt. The state is sent.Unknown if this run of the command has not issued its token.
+// outcome is the result of an attempt. The state is sent.Unknown if this run of the command has not issued its token,
+// or has forgotten it. Such a token sends nothing, and the page asks the owner before it makes a new attempt.
 type outcome struct {
 	State  sent.State `json:"state"`
 	Reason string     `json:"reason"`
@@ -63,15 +67,44 @@ type attempt struct {
 	outcome outcome
 }
 
+// attempts remembers the newest attempts. It is safe for concurrent use.
+type attempts struct {
+	mu   sync.Mutex // guards kept
+	kept []*attempt // the oldest first
+}
+
+// add remembers an attempt. To make room, it forgets the oldest ones that are not being submitted.
+func (l *attempts) add(next *attempt) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for len(l.kept) >= maxAttempts {
+		i := slices.IndexFunc(l.kept, func(a *attempt) bool { return !a.transfer.isOpen() })
+		if i < 0 {
+			break
+		}
+		l.kept = slices.Delete(l.kept, i, i+1)
+	}
+	l.kept = append(l.kept, next)
+}
+
+// find returns the attempt with a token, or nil.
+func (l *attempts) find(token string) *attempt {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	i := slices.IndexFunc(l.kept, func(a *attempt) bool { return a.token == token })
+	if i < 0 {
+		return nil
+	}
+	return l.kept[i]
+}
+
 // prepare checks a draft, asks the recipient's relay if its files are large, and issues a token. It sends nothing.
 func (s *server) prepare(d draft) (ticket, error) {
 	a := &attempt{token: rand.Text()}
 	if err := s.plan(a, d); err != nil {
 		return ticket{a.token, s.report(a, sent.NotSent, err).Reason}, nil
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.attempts[a.token] = a
+	s.attempts.add(a)
 	return ticket{Token: a.token}, nil
 }
 
@@ -106,21 +139,15 @@ func (s *server) submit(w http.ResponseWriter, r *http.Request) {
 
 // end breaks off the files of an attempt unless they have all come, and returns its outcome, which is then final.
 func (s *server) end(token string) (outcome, error) {
-	if a := s.attemptOf(token); a != nil {
+	if a := s.attempts.find(token); a != nil {
 		a.transfer.interrupt()
 	}
 	return s.decide(token, func(*attempt) (sent.State, error) { return sent.NotSent, errInterrupted }), nil
 }
 
-func (s *server) attemptOf(token string) *attempt {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.attempts[token]
-}
-
 // decide returns the outcome of an attempt. It calls try unless the attempt has an outcome, or is about to get one.
 func (s *server) decide(token string, try func(*attempt) (sent.State, error)) outcome {
-	a := s.attemptOf(token)
+	a := s.attempts.find(token)
 	if a == nil {
 		return outcome{State: sent.Unknown}
 	}
@@ -169,8 +196,15 @@ func (t *transfer) begin(body io.Reader, setDeadline func(time.Time) error) (end
 	return func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		t.setDeadline = nil
+		t.body, t.setDeadline = nil, nil
 	}
+}
+
+// isOpen reports whether the transfer has begun and not ended.
+func (t *transfer) isOpen() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.setDeadline != nil
 }
 
 // Read implements io.Reader.

@@ -33,6 +33,36 @@ func TestAnEndedAttemptSendsNothingAfterwards(t *testing.T) {
 	want(t, "messages", len(ben.got), 0)
 }
 
+func TestOldAttemptsAreForgottenAndSendNothingAgain(t *testing.T) {
+	o := newOwner(t)
+	ben := o.meet("ben")
+	ben.hasForm.Store(true)
+	prepare := func(files ...draftFile) string {
+		return wallettest.Ask[ticket](t, o.page, "prepare", draft{Contact: "ben", Text: "ok", Files: files}).Token
+	}
+	done, unused := prepare(), prepare()
+	want(t, "the first submit", o.submit(done, nil).State, sent.Sent)
+	running := prepare(draftFile{"a", 20e6})
+	body, files := io.Pipe()
+	defer files.Close()
+	go o.submit(running, body)
+	files.Write(make([]byte, 1e6))
+	await(t, "the first part", func() bool { return o.outboxFiles("*.parts") == 1 })
+
+	for range maxAttempts - 3 {
+		prepare()
+	}
+	want(t, "a repeat at the limit", o.submit(done, nil).State, sent.Sent)
+	for range 3 {
+		prepare()
+	}
+	for _, token := range []string{done, unused} {
+		want(t, "a forgotten token", [2]sent.State{o.submit(token, nil).State, o.end(token)}, [2]sent.State{sent.Unknown, sent.Unknown})
+	}
+	want(t, "the end of the attempt that was running", o.end(running), sent.NotSent)
+	want(t, "messages", len(ben.got), 1)
+}
+
 func TestADraftIsRefusedBeforeAnyFileMoves(t *testing.T) {
 	o := newOwner(t)
 	o.meet("ben").hasForm.Store(true)

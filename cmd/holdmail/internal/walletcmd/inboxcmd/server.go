@@ -57,12 +57,10 @@ type server struct {
 	index    index
 	fetches  fetches
 	notices  notices
+	attempts attempts
 
 	calls     sync.RWMutex // has a reader for each call that runs
 	lastFiles atomic.Pointer[attachments]
-
-	mu       sync.Mutex          // guards attempts
-	attempts map[string]*attempt // by their tokens
 }
 
 // command tells a page whether a new link leads to the command that has served it.
@@ -74,7 +72,7 @@ type command struct {
 // newServer returns a server whose mailbox the caller must close.
 func newServer(ctx context.Context, f receiving.FetchFlags, version cli.Version) (s *server, err error) {
 	html := document()
-	s = &server{flags: f, page: operator.NewPage(html, "holdmail inbox"), attempts: map[string]*attempt{}}
+	s = &server{flags: f, page: operator.NewPage(html, "holdmail inbox")}
 	s.command = command{Version: fmt.Sprintf("%s %x", version, sha256.Sum256([]byte(html))), Run: rand.Text()} // a build may have no version
 	s.backlogs = sending.NewBacklogs(f.CorrespondentFlags)
 	s.flags.Warnings.Keep = s.notices.add
