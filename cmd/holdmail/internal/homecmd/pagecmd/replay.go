@@ -1,6 +1,7 @@
 package pagecmd
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"slices"
@@ -57,8 +58,13 @@ func idsOf(e journal.Entry) []string { return []string{strconv.FormatUint(e.Numb
 // replayOwed replays a delivery to the targets that have not had its event. It returns a question if all have had it, or if a
 // failed one may have had the event from a resend that pull cannot recognise.
 func (s *server) replayOwed(stored history.Request) ([]journal.Entry, error) {
-	if err := s.checkEqual(stored); err != nil {
-		return nil, err
+	ctx, cancel := context.WithTimeout(s.ctx, replay.SearchTimeout)
+	defer cancel()
+	doubt := replay.Doubt(askLog(s.log, func(log deliverylog.Log) (*journal.Equal, error) {
+		return replay.FindEqual(ctx, log, s.log.key, s.hookOf(stored.Entry), stored)
+	}))
+	if doubt != "" {
+		return nil, question(doubt)
 	}
 	found, err := replay.Run(s.ctx, s.flags, history.Selection{IDs: idsOf(stored.Entry), Owed: true}, "")
 	if err == nil && len(found) == 0 {
@@ -70,8 +76,8 @@ func (s *server) replayOwed(stored history.Request) ([]journal.Entry, error) {
 // replayAnyway replays a delivery to the targets that have missed it. Without such a target, it replays to all.
 func (s *server) replayAnyway(stored history.Request) (found []journal.Entry, err error) {
 	e := stored.Entry
-	targets := missedTargets(e, s.hookOf(e))
-	hasOthers := slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return !t.Extra && !hasMissed(t) })
+	targets := e.MissedTargets(s.hookOf(e).To)
+	hasOthers := slices.ContainsFunc(e.Targets, func(t journal.Target) bool { return !t.Extra && !t.Missed() })
 	if len(targets) == 0 || !hasOthers {
 		targets = []string{""} // all its own
 	}
@@ -83,24 +89,8 @@ func (s *server) replayAnyway(stored history.Request) (found []journal.Entry, er
 	return found, nil
 }
 
-// hookOf returns the hook of a delivery. One that was removed has only its name.
+// hookOf returns the hook of a delivery.
 func (s *server) hookOf(e journal.Entry) pull.Hook {
 	hooks, _ := s.readHooks() // the state has the error
-	if i := slices.IndexFunc(hooks, func(h pull.Hook) bool { return deliverylog.IsOf(e, h) }); i >= 0 {
-		return hooks[i]
-	}
-	return pull.Hook{Name: e.Hook}
-}
-
-func hasMissed(t journal.Target) bool { return t.Failed() || t.State == journal.Dropped }
-
-// missedTargets returns the targets that have missed a delivery, except those that only hook replay --to has named.
-func missedTargets(e journal.Entry, hook pull.Hook) (missed []string) {
-	for _, t := range e.Targets {
-		isOwn := !t.Extra || slices.Contains(hook.To, t.To)
-		if isOwn && hasMissed(t) {
-			missed = append(missed, t.To)
-		}
-	}
-	return missed
+	return replay.HookOf(hooks, e)
 }

@@ -155,6 +155,7 @@ func TestAReplayAsksFirstIfTheProgramHasHadTheEvent(t *testing.T) {
 
 func TestAReplayAsksFirstIfAFailedTargetHasAcceptedAnEqualRequest(t *testing.T) {
 	const oldURL = "http://127.0.0.1:9/old"
+	const maxBodies = 500 // the journal compares no more
 	failure := sent{hook: "site", body: "pay 7", target: refused()}
 	resend := sent{hook: "site", body: "pay 7", headers: [][2]string{{"X-Request-Id", "2"}}}
 	with := func(s sent, change func(*sent)) sent { change(&s); return s }
