@@ -16,6 +16,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/hookfile"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 )
 
 // SearchTimeout is how long a replay should wait for FindEqual, which may have to decrypt most of the log.
@@ -71,4 +73,35 @@ func Doubt(equal *journal.Equal, err error) string {
 		return fmt.Sprintf("The program has accepted an equal request, with the id %d.", equal.Number) + twice
 	}
 	return fmt.Sprintf("The program may once have accepted an equal request, with the id %d.", equal.Number) + twice
+}
+
+// WarnOfEqual prints the Doubt about each of the deliveries with these ids. The searches share one SearchTimeout.
+func WarnOfEqual(ctx context.Context, f deliverylog.Flags, ids []string) error {
+	key, err := f.OpenKey()
+	if err != nil {
+		return nil // a running pull can replay without it, and otherwise Run reports the error
+	}
+	path, _ := f.HooksFile(f.Setting("HOLDMAIL_PULL_HOOKS"))
+	hooks, _ := hookfile.Read(path) // the log may be enough
+	return f.Use(ctx, func(log deliverylog.Log) error {
+		limited, cancel := context.WithTimeout(ctx, SearchTimeout)
+		defer cancel()
+		for _, id := range ids {
+			stored, err := log.Request(ctx, id)
+			if err != nil {
+				return err
+			}
+			doubt := Doubt(FindEqual(limited, log, key, HookOf(hooks, stored.Entry), stored))
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+			if doubt != "" {
+				cli.Warn("delivery %d: %s", stored.Entry.Number, doubt)
+			}
+			if limited.Err() != nil {
+				break
+			}
+		}
+		return nil
+	})
 }
