@@ -207,6 +207,11 @@ func (r hookReplay) Run(ctx context.Context) error {
 	if to, err = r.withPassword(ctx, selection, to); err != nil {
 		return cli.Interrupted(ctx, err)
 	}
+	if len(r.IDs) > 0 && to == "" { // an id is the owner's yes, for which the page would ask
+		if err := replay.WarnOfEqual(ctx, r.Flags, r.IDs); err != nil {
+			return cli.Interrupted(ctx, err)
+		}
+	}
 	found, err := replay.Run(ctx, r.Flags, selection, to)
 	if err != nil {
 		return cli.Interrupted(ctx, err)
