@@ -10,6 +10,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"golang.org/x/text/encoding/charmap"
+
 	"github.com/holdmail/holdmail/appliance/api"
 	"github.com/holdmail/holdmail/appliance/openpayload"
 	"github.com/holdmail/holdmail/appliance/openpayload/parcel"
@@ -40,11 +42,8 @@ func fromLatin1(header string) string {
 	if utf8.ValidString(header) {
 		return header
 	}
-	var text strings.Builder
-	for _, b := range []byte(header) {
-		text.WriteRune(rune(b))
-	}
-	return text.String()
+	text, _ := charmap.ISO8859_1.NewDecoder().String(header) // each byte is a character
+	return text
 }
 
 // open returns the shelf of the client, if its proof is valid for the call.

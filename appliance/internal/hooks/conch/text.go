@@ -6,6 +6,8 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
 )
 
 // runes yields the characters of UTF-8. Like JavaScript's TextDecoder, it yields U+FFFD for each byte that is
@@ -36,11 +38,8 @@ func valid(text []byte) string {
 
 // latin1 returns a text with one character for each byte, as JavaScript reads the value of a header.
 func latin1(text string) string {
-	var out strings.Builder
-	for i := range len(text) {
-		out.WriteRune(rune(text[i]))
-	}
-	return out.String()
+	decoded, _ := charmap.ISO8859_1.NewDecoder().String(text) // each byte is a character
+	return decoded
 }
 
 // Length returns the length of a text in JavaScript, which counts a character above U+FFFF twice.

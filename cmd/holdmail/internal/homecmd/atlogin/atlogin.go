@@ -5,11 +5,11 @@
 package atlogin
 
 import (
-	"encoding/binary"
 	"encoding/xml"
 	"fmt"
 	"strings"
-	"unicode/utf16"
+
+	"golang.org/x/text/encoding/unicode"
 )
 
 const (
@@ -86,9 +86,8 @@ const task = `<?xml version="1.0" encoding="UTF-16"?>
 // It is in UTF-16, as schtasks wants it.
 func Task(program, folder, user string) (saved []byte) {
 	text := fmt.Sprintf(task, escaped(program), escaped(folder), escaped(user))
-	for _, unit := range utf16.Encode([]rune("\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"))) {
-		saved = binary.LittleEndian.AppendUint16(saved, unit)
-	}
+	encoder := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder()
+	saved, _ = encoder.Bytes([]byte(strings.ReplaceAll(text, "\n", "\r\n"))) // UTF-16 has each character
 	return saved
 }
 
