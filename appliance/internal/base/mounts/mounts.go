@@ -2,10 +2,11 @@
 package mounts
 
 import (
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/moby/sys/mountinfo"
 )
 
 // Mount is a line of /proc/self/mountinfo.
@@ -16,25 +17,26 @@ type Mount struct {
 	DiskReadOnly bool // for all processes
 }
 
-// Table returns the text of /proc/self/mountinfo, or "".
-func Table() string {
-	text, _ := os.ReadFile("/proc/self/mountinfo") // /proc may be missing
-	return string(text)
+// Table returns the mounts of this process, or nil.
+func Table() (table []Mount) {
+	lines, _ := mountinfo.GetMounts(nil) // /proc may be missing
+	for _, line := range lines {
+		table = append(table, mountOf(line))
+	}
+	return table
+}
+
+func mountOf(line *mountinfo.Info) Mount {
+	diskReadOnly := line.FSType != "tmpfs" && saysReadOnly(line.VFSOptions)
+	return Mount{Source: line.Root, Point: line.Mountpoint, ReadOnly: saysReadOnly(line.Options), DiskReadOnly: diskReadOnly}
 }
 
 // Of returns the mount in a table that has a path, which may be missing.
-func Of(table, path string) (found Mount) {
+func Of(table []Mount, path string) (found Mount) {
 	path = resolved(path)
-	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
-	for line := range strings.Lines(table) {
-		own, shared, _ := strings.Cut(line, " - ")
-		fields, disk := strings.Fields(own), strings.Fields(shared)
-		if len(fields) < 6 || len(disk) < 2 {
-			continue
-		}
-		point := unescape.Replace(fields[4])
-		if rest, err := filepath.Rel(point, path); err == nil && filepath.IsLocal(rest) && len(point) >= len(found.Point) {
-			found = Mount{unescape.Replace(fields[3]), point, saysReadOnly(fields[5]), disk[0] != "tmpfs" && saysReadOnly(disk[len(disk)-1])}
+	for _, m := range table {
+		if rest, err := filepath.Rel(m.Point, path); err == nil && filepath.IsLocal(rest) && len(m.Point) >= len(found.Point) {
+			found = m
 		}
 	}
 	return found

@@ -36,7 +36,7 @@ type access struct {
 	service bool
 	// inContainer means that the paths differ from those on the host, where the commands must run.
 	inContainer bool
-	mounts      func() string // returns the text of /proc/self/mountinfo
+	mounts      func() []mounts.Mount
 	permits     func(path string, mode uint32) error
 }
 

@@ -12,19 +12,23 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/mounts"
 )
 
-const sandboxMounts = `1 0 8:1 / / ro,relatime - ext4 /dev/sda1 rw,errors=remount-ro
-2 1 0:9 /systemd/inaccessible/dir /home ro - tmpfs tmpfs rw
-3 1 8:1 /tmp/private /tmp rw - ext4 /dev/sda1 rw
-4 1 8:1 /var/lib/private/holdmail /var/lib/holdmail rw - ext4 /dev/sda1 rw
-5 1 8:17 / /mnt/bad\040disk ro - ext4 /dev/sdb1 ro
-6 1 8:33 /mail /media/ann/mail rw - ext4 /dev/sdc1 rw
-`
+func sandboxMounts() []mounts.Mount {
+	return []mounts.Mount{
+		{Source: "/", Point: "/", ReadOnly: true},
+		{Source: "/systemd/inaccessible/dir", Point: "/home", ReadOnly: true},
+		{Source: "/tmp/private", Point: "/tmp"},
+		{Source: "/var/lib/private/holdmail", Point: "/var/lib/holdmail"},
+		{Source: "/", Point: "/mnt/bad disk", ReadOnly: true, DiskReadOnly: true},
+		{Source: "/mail", Point: "/media/ann/mail"},
+	}
+}
 
 // accessWith returns the access of a relay to which the paths in faults give an error. A closed folder ends with a slash.
 func accessWith(c config.Config, service bool, faults map[string]error) access {
-	return access{config: c, user: 1234, service: service, mounts: func() string { return sandboxMounts }, permits: func(path string, mode uint32) error {
+	return access{config: c, user: 1234, service: service, mounts: sandboxMounts, permits: func(path string, mode uint32) error {
 		for name, err := range faults {
 			if path == name && (mode != 0 || err == syscall.ENOENT) || strings.HasSuffix(name, "/") && strings.HasPrefix(path+"/", name) {
 				return err

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 
+	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
 )
 
@@ -19,12 +21,8 @@ func MountPoint(folder string) string {
 }
 
 func isMountPoint(folder string) bool {
-	var x unix.Statx_t
-	if unix.Statx(unix.AT_FDCWD, folder, 0, 0, &x) == nil && x.Attributes_mask&unix.STATX_ATTR_MOUNT_ROOT != 0 {
-		return x.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0
-	}
-	var own, parent unix.Stat_t // before Linux 5.8
-	return unix.Stat(folder, &own) == nil && unix.Stat(filepath.Dir(folder), &parent) == nil && own.Dev != parent.Dev
+	mounted, _ := mountinfo.Mounted(folder) // a folder that cannot be examined counts as a part of its parent
+	return mounted
 }
 
 // SameDisk reports whether two existing files are in the same file system, in whichever of its subvolumes.
@@ -55,17 +53,20 @@ func mountedDevice(path string) string {
 		return ""
 	}
 	defer unix.Close(fd)
-	id := field(fmt.Sprint("/proc/self/fdinfo/", fd), "mnt_id:", 1)
-	return field("/proc/self/mountinfo", id, 2)
-}
-
-// field returns field n of the line of a file whose field 0 is key, or "".
-func field(path, key string, n int) string {
-	text, _ := os.ReadFile(path) // /proc may be missing
-	for line := range strings.Lines(string(text)) {
-		if fields := strings.Fields(line); len(fields) > n && fields[0] == key {
-			return fields[n]
+	id := mountID(fd)
+	table, _ := mountinfo.GetMounts(nil) // /proc may be missing
+	for _, m := range table {
+		if strconv.Itoa(m.ID) == id {
+			return fmt.Sprint(m.Major, ":", m.Minor)
 		}
 	}
 	return ""
+}
+
+// mountID returns the id of the mount that an open file is in, or "".
+func mountID(fd int) string {
+	text, _ := os.ReadFile(fmt.Sprint("/proc/self/fdinfo/", fd)) // /proc may be missing
+	_, rest, _ := strings.Cut(string(text), "mnt_id:")
+	id, _, _ := strings.Cut(rest, "\n")
+	return strings.TrimSpace(id)
 }
