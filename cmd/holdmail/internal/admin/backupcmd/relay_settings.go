@@ -12,7 +12,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/control"
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/recovery"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/relaycli"
@@ -173,9 +172,9 @@ func (r *wholeRelay) addUnit(ctx context.Context) error {
 	for _, line := range shown["EnvironmentFiles"] {
 		path, _, _ := strings.Cut(line, " (ignore_errors")
 		if path != r.SettingsFile {
-			text, errRead := durable.TextFile{Path: path}.Read()
+			variables, errRead := installed.ReadVariables(path)
 			err = errors.Join(err, errRead)
-			r.set(installed.FileVariables(text)) // a later file overrides the settings file
+			r.set(variables) // a later file overrides the settings file
 		}
 	}
 	environment := installed.ParseVariables(shownWords(shown.Value("Environment")))
@@ -194,8 +193,8 @@ func (r *wholeRelay) addCommand(shown string, environment installed.Variables) e
 	if file == r.SettingsFile {
 		return nil
 	}
-	text, err := durable.TextFile{Path: file}.Read()
-	r.add(installed.FileVariables(text))
+	variables, err := installed.ReadVariables(file)
+	r.add(variables)
 	return err
 }
 

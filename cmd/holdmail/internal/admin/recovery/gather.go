@@ -101,7 +101,12 @@ func (g *gatherer) namedFiles() {
 		case err != nil:
 			g.fail(f.Label, err)
 		case !g.secrets && f.Setting == ownersVariable:
-			list, hadURLs := ownersWithoutURLs(text)
+			owners, err := durable.DecodeText(text)
+			if err != nil {
+				g.fail(f.Label, fmt.Errorf("%s: %w", path, err))
+				continue
+			}
+			list, hadURLs := ownersWithoutURLs(owners)
 			g.Files[f.Entry] = list
 			if hadURLs {
 				g.miss("the notification URLs of the owners", secret)
@@ -225,8 +230,7 @@ func hasPassword(settings string) bool {
 }
 
 // ownersWithoutURLs returns a list of owners without its comments and URLs, and reports whether it had URLs.
-func ownersWithoutURLs(saved []byte) (list []byte, urls bool) {
-	text, _ := durable.DecodeText(saved) // a file that is not text lists no owner
+func ownersWithoutURLs(text string) (list []byte, urls bool) {
 	for line := range strings.Lines(text) {
 		fields := strings.Fields(line)
 		if len(fields) > 0 && (fields[0] == "*" || strings.HasPrefix(fields[0], "did:")) {

@@ -55,12 +55,12 @@ func machineIsVacant(ctx context.Context) (bool, error) {
 	if paths.Exists(service().DropInFile(installed.TakeoverDropIn)) {
 		return true, nil
 	}
-	text, err := durable.TextFile{Path: installed.SystemFile()}.Read()
+	settings, err := installed.ReadVariables(installed.SystemFile())
 	if err != nil {
 		return false, err
 	}
 	dropIn, err := dropInWithSettings(service())
-	if err != nil || dropIn != "" || len(installed.FileVariables(text)) > 0 ||
+	if err != nil || dropIn != "" || len(settings) > 0 ||
 		paths.Exists(installed.Path(recovery.NightlyFile)) || paths.Exists(service().DropInFile(installed.UnfinishedDropIn)) {
 		return false, err
 	}

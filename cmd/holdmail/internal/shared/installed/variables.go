@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/durable"
 )
 
 // Variables are the variables of an environment or a settings file, by name.
@@ -27,6 +28,16 @@ func ParseVariables(assignments []string) Variables {
 
 // FileVariables returns the variables that the text of a settings file sets.
 func FileVariables(text string) Variables { return ParseVariables(config.Variables(text)) }
+
+// ReadVariables returns the variables of a settings file, which may be missing. It fails if the file is not text.
+func ReadVariables(path string) (Variables, error) {
+	text, err := durable.TextFile{Path: path}.Read()
+	if err != nil {
+		return Variables{}, err
+	}
+	_, err = config.ParseFile(path, []byte(text))
+	return FileVariables(text), err
+}
 
 // CallerVariables returns the environment of this command.
 func CallerVariables() Variables { return ParseVariables(os.Environ()) }

@@ -1,6 +1,11 @@
 package installed
 
-import "testing"
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
 
 func TestTheRowOfASettingSaysWhatIsSecret(t *testing.T) {
 	for _, tt := range []struct {
@@ -21,5 +26,19 @@ func TestTheRowOfASettingSaysWhatIsSecret(t *testing.T) {
 		if masked != tt.masked || secret != tt.secret || private != tt.private {
 			t.Errorf("%s=%s is masked %t, secret %t, private %t; want %t, %t, %t", tt.name, tt.value, masked, secret, private, tt.masked, tt.secret, tt.private)
 		}
+	}
+}
+
+func TestSettingsThatAreNotTextDoNotCountAsEmpty(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "holdmail.env")
+	if got, err := ReadVariables(path); len(got) > 0 || err != nil {
+		t.Errorf("a missing file: %v, %v; want no variables", got, err)
+	}
+	if err := os.WriteFile(path, []byte("A\x00=\x00b\x00"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	want := path + ": line 1 has a zero byte"
+	if _, err := ReadVariables(path); err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
 	}
 }
