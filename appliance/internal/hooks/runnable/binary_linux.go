@@ -25,7 +25,7 @@ func ownFamily() string {
 func checkBinary(path string, file io.ReaderAt, head []byte) error {
 	const install = "install a build for this computer"
 	if !strings.HasPrefix(string(head), elfMagic) {
-		return problem("install a build for Linux", "%s is neither a Linux binary nor a script with #!", path)
+		return problem("install a build for Linux, or save the script as UTF-8", "%s is neither a Linux binary nor a script with #!", path)
 	}
 	if len(head) < 64 {
 		return problem(install, "%s is a binary that is cut off", path)

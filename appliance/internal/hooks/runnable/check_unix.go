@@ -69,13 +69,11 @@ func (c checker) check(path string) error {
 		return problem("write the program into it", "%s is empty", path)
 	case bytes.HasPrefix(head, []byte("#!")):
 		return c.checkScript(path, head)
-	case hasMark(head) && wideEncoding(head) != "":
-		return problem(saveAsUTF8, "%s begins with a byte order mark, and not with #!: it is saved as %s", path, wideEncoding(head))
 	case wideEncoding(head) != "":
-		return problem(saveAsUTF8, "%s is saved as %s, so the system cannot read its line with #!", path, wideEncoding(head))
+		return problem(saveAsUTF8, "%s begins with a byte order mark, and not with #!: it is saved as %s", path, wideEncoding(head))
 	case hasMark(head):
 		return problem(saveAsUTF8, "%s begins with a byte order mark, and not with #!", path)
-	case bytes.HasPrefix(head, []byte(elfMagic)), bytes.IndexByte(head, 0) >= 0:
+	case bytes.HasPrefix(head, []byte(elfMagic)), hasZero(head):
 		return checkBinary(path, file, head)
 	}
 	return problem("make its first line name an interpreter, such as #!/bin/sh", "%s does not begin with #!", path)

@@ -72,6 +72,8 @@ func misreading(path string, text []byte, command string) *Misreading {
 		return nil
 	case wideEncoding(text) != "":
 		return certain(saveAsUTF8, "%s is saved as %s, which its interpreter cannot read", path, wideEncoding(text))
+	case hasZero(text):
+		return notText(path, text, "its interpreter", saveAsUTF8)
 	case extension == ".sh" && bytes.HasPrefix(text, []byte(utf8Mark)):
 		return certain(saveAsUTF8, "%s is saved as UTF-8 with a byte order mark, which a shell takes for a part of the first command", path)
 	}
@@ -86,8 +88,8 @@ func misreadByCmd(path string, text []byte, takesUTF8 bool) *Misreading {
 		return certain(saveAsBatch, "%s is saved as %s, which cmd cannot read", path, wide)
 	case hasMark(text) && !idleFirstLine().Match(text):
 		return certain(saveAsBatch, marked, path)
-	case firstWideLine(text) > 0:
-		return continuesWide(path, text, "cmd", saveAsBatch)
+	case hasZero(text):
+		return notText(path, text, "cmd", saveAsBatch)
 	case hasMark(text):
 		return doubtful(saveAsBatch, marked, path)
 	case isBeyondASCII(text) && !takesUTF8 && !setsUTF8().Match(text):
@@ -104,10 +106,11 @@ var (
 	skipsText = lazy.Regexp(`(?i)\b(exit|goto)\b|<#|@['"]`)
 )
 
-// continuesWide describes a script that changes to UTF-16. That part may be data which the script carries along.
-func continuesWide(path string, text []byte, interpreter, save string) *Misreading {
-	m := certain("type those lines again, and "+save, "%s continues in UTF-16 from line %d, which %s cannot read", path, firstWideLine(text), interpreter)
+// notText describes a script with a zero byte. That byte may begin data which the script carries along.
+func notText(path string, text []byte, interpreter, save string) *Misreading {
 	before, _, _ := bytes.Cut(text, []byte{0})
+	line := bytes.Count(before, []byte("\n")) + 1
+	m := certain("type the text from that line again, and "+save, "%s has a zero byte in line %d, which %s cannot read", path, line, interpreter)
 	m.Certain = !skipsText().Match(before)
 	return m
 }
@@ -115,12 +118,10 @@ func continuesWide(path string, text []byte, interpreter, save string) *Misreadi
 // misreadByPowerShell accepts each encoding that has its byte order mark. takesUTF8 means that UTF-8 needs no mark.
 func misreadByPowerShell(path string, text []byte, takesUTF8 bool) *Misreading {
 	switch wide := wideEncoding(text); {
-	case wide != "" && !hasMark(text):
-		return certain(saveWithMark, "%s is saved as %s without a byte order mark, which PowerShell cannot read", path, wide)
 	case wide == "UTF-16" && len(text) < maxScriptBytes && !decodes(text):
 		return certain("type its last lines again, and "+saveWithMark, "%s begins in UTF-16 and continues in another encoding, which PowerShell cannot read", path)
-	case wide == "" && firstWideLine(text) > 0:
-		return continuesWide(path, text, "PowerShell", saveWithMark)
+	case wide == "" && hasZero(text):
+		return notText(path, text, "PowerShell", saveWithMark)
 	case !hasMark(text) && isBeyondASCII(text) && !takesUTF8:
 		return doubtful(saveWithMark, "%s is saved as UTF-8 without a byte order mark, so Windows PowerShell misreads each character beyond ASCII", path)
 	}
@@ -153,33 +154,18 @@ func startsWith(text []byte, starts ...string) bool {
 	return false
 }
 
-// The first character of a script is ASCII, so its zero bytes show the encoding where there is no mark.
-var (
-	utf32Start = lazy.Regexp(`^([\t-~]\x00{3}|\x00{3}[\t-~])`)
-	utf16Start = lazy.Regexp(`^([\t-~]\x00|\x00[\t-~])`)
-	utf16Text  = lazy.Regexp(`^([\t-~]\x00){3}`)
-)
-
-// wideEncoding returns "UTF-16" or "UTF-32" for a text that begins in that encoding, in either byte order, or else "".
+// wideEncoding returns "UTF-16" or "UTF-32" for a text that has the byte order mark of that encoding, or else "".
 func wideEncoding(text []byte) string {
 	switch {
-	case startsWith(text, "\xff\xfe\x00\x00", "\x00\x00\xfe\xff"), utf32Start().Match(text):
+	case startsWith(text, "\xff\xfe\x00\x00", "\x00\x00\xfe\xff"):
 		return "UTF-32"
-	case startsWith(text, "\xff\xfe", "\xfe\xff"), utf16Start().Match(text):
+	case startsWith(text, "\xff\xfe", "\xfe\xff"):
 		return "UTF-16"
 	}
 	return ""
 }
 
-// firstWideLine returns the number of the line from which a text is in UTF-16, or 0. Windows PowerShell appends such
-// lines for >>. Other zero bytes may belong to an archive at the end of a script.
-func firstWideLine(text []byte) int {
-	zero := bytes.IndexByte(text, 0)
-	if zero < 1 || !utf16Text().Match(text[zero-1:]) {
-		return 0
-	}
-	return bytes.Count(text[:zero-1], []byte("\n")) + 1
-}
+func hasZero(text []byte) bool { return bytes.IndexByte(text, 0) >= 0 }
 
 // isBeyondASCII reports whether a text is UTF-8, and has a character that takes several bytes.
 func isBeyondASCII(text []byte) bool { return utf8.Valid(text) && utf8.RuneCount(text) < len(text) }

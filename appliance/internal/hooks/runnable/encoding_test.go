@@ -39,14 +39,14 @@ func verdict(m *Misreading) string {
 func TestEachInterpreterOfWindowsHasItsEncodings(t *testing.T) {
 	const text, marked = "echo Tür\r\n", "\ufeffecho Tür\r\n"
 	const as16, as32 = "certain: a is saved as UTF-16", "certain: a is saved as UTF-32"
-	const as8, from2 = "doubtful: a is saved as UTF-8", "certain: a continues in UTF-16 from line 2"
-	const payload = "doubtful: a continues in UTF-16 from line 2"
+	const as8, from2 = "doubtful: a is saved as UTF-8", "certain: a has a zero byte in line 2"
+	const from1, payload = "certain: a has a zero byte in line 1", "doubtful: a has a zero byte in line 2"
 	little, big := binary.LittleEndian, binary.BigEndian
 	for _, tt := range []struct{ saved, cmd, powerShell string }{
 		{"", "", ""},
 		{"echo door\r\n", "", ""},
 		{"echo T\x81r\r\n", "", ""},
-		{"exit\r\nPK\x03\x04\x14\x00\x00\x00\xff", "", ""},
+		{"exit\r\nPK\x03\x04\x14\x00\x00\x00\xff", payload, payload},
 		{text, as8, as8},
 		{"chcp 65001 >nul\r\n" + text, "", as8},
 		{marked, "certain: a is saved as UTF-8 with a byte order mark", ""},
@@ -62,11 +62,11 @@ func TestEachInterpreterOfWindowsHasItsEncodings(t *testing.T) {
 		{in16(big, marked), as16, ""},
 		{in32(little, marked), as32, ""},
 		{in32(big, marked), as32, ""},
-		{in16(little, text), as16, as16},
-		{in16(big, text), as16, as16},
-		{in16(little, "#门\r\n"), as16, as16},
-		{in32(little, text), as32, as32},
-		{in32(big, text), as32, as32},
+		{in16(little, text), from1, from1},
+		{in16(big, text), from1, from1},
+		{in16(little, "#门\r\n"), from1, from1},
+		{in32(little, text), from1, from1},
+		{in32(big, text), from1, from1},
 		{"echo door\r\n" + in16(little, text), from2, from2},
 		{in16(little, marked) + "exit 0\r\n", as16, "certain: a begins in UTF-16 and continues in another encoding"},
 	} {
