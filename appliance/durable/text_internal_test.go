@@ -19,11 +19,11 @@ func inUTF16(order binary.AppendByteOrder, text string) string {
 }
 
 func TestDecodeTextReadsAllWaysToSave(t *testing.T) {
-	for _, want := range []string{"a", "one\n\n# zwölf 🙂 漢字\nlast", "one\ntwo\n", "# 漢字漢字\n"} {
+	for _, want := range []string{"a", "one\n\n# zwölf 🙂 漢字\nlast", "one\ntwo\n", "# 漢字漢字\n", "上\n😊\n", strings.Repeat("漢🙂\n", 5000)} {
 		for _, end := range []string{"\n", "\r\n", "\r", "\r\r\n"} {
 			for _, mark := range []string{"", byteOrderMark, byteOrderMark + byteOrderMark} {
 				text := mark + strings.ReplaceAll(want, "\n", end)
-				for i, saved := range []string{text, inUTF16(binary.LittleEndian, text), inUTF16(binary.BigEndian, text)} {
+				for i, saved := range []string{text, inUTF16(binary.LittleEndian, byteOrderMark+text), inUTF16(binary.BigEndian, byteOrderMark+text)} {
 					if got, err := DecodeText([]byte(saved)); got != want || err != nil {
 						t.Errorf("DecodeText(%q) = %q, %v; want %q", saved, got, err, want)
 					}
@@ -34,7 +34,7 @@ func TestDecodeTextReadsAllWaysToSave(t *testing.T) {
 			}
 		}
 	}
-	for saved, want := range map[string]string{"": "", "# M\xfcller\n": "# M\xfcller\n", "\ufeffa\r\n\ufeffb\r\n": "a\nb\n"} {
+	for saved, want := range map[string]string{"": "", "\xff\xfe": "", "\ufeffgr\xfcn\ufffd": "gr\xfcn\ufffd", "# M\xfcller\n": "# M\xfcller\n", "\ufeffa\r\n\ufeffb\r\n": "a\nb\n"} {
 		if got, err := DecodeText([]byte(saved)); got != want || err != nil {
 			t.Errorf("DecodeText(%q) = %q, %v; want %q", saved, got, err, want)
 		}
@@ -44,12 +44,27 @@ func TestDecodeTextReadsAllWaysToSave(t *testing.T) {
 func TestDecodeTextNamesWhatItCannotRead(t *testing.T) {
 	little, big := inUTF16(binary.LittleEndian, "\ufeffa\r\n# b"), inUTF16(binary.BigEndian, "\ufeffa\n# b")
 	for saved, want := range map[string]string{
-		little + "odd line\n": "line 2: the file begins as UTF-16", little + "even line\n": "line 2: the file begins as UTF-16",
-		big + "even line\n": "line 2: the file begins as UTF-16", little[:len(little)-1]: "line 2: the file begins as UTF-16",
+		little + "odd line\n": "line 2 is not in UTF-16", little + "even line\n": "line 2 is not in UTF-16",
+		big + "even line\n": "line 2 is not in UTF-16", little[:len(little)-1]: "line 2 is not in UTF-16",
+		"\xff\xfe\x00\xd8a\x00\n\x00": "line 1 is not in UTF-16", little[2:]: "line 1 has a zero byte", big[2:]: "line 1 has a zero byte",
 		"a\nb\n" + little: "line 3 has a zero byte", "\xff\xfe\x00\x00a\x00\x00\x00": "line 1 has a zero byte",
 	} {
 		if got, err := DecodeText([]byte(saved)); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("DecodeText(%q) = %q, %v; want %q", saved, got, err, want)
+		}
+	}
+}
+
+func TestEncodeLikeRestoresEachByte(t *testing.T) {
+	for _, saved := range []string{
+		"", "gr\xfcn\n", "\ufeffgr\xfcn\r\n", "\xff\xfe", inUTF16(binary.LittleEndian, "\ufeffü🙂\r\n"), inUTF16(binary.BigEndian, "\ufeffü🙂\n"),
+	} {
+		text, err := DecodeText([]byte(saved))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := EncodeLike(saved, text); got != saved || err != nil {
+			t.Errorf("got %q, %v; want %q", got, err, saved)
 		}
 	}
 }

@@ -87,7 +87,7 @@ func (k savedKind) readable() map[string]string {
 	ends := func(end string) string { return strings.ReplaceAll(k.text, "\n", end) }
 	all := map[string]string{
 		"BOM": "\ufeff" + k.text, "CRLF": ends("\r\n"), "CR": ends("\r"), "no final newline": strings.TrimSuffix(k.text, "\n"),
-		"UTF-16 LE": savedAsUTF16("\ufeff"+ends("\r\n"), false), "UTF-16 BE": savedAsUTF16("\ufeff"+k.text, true), "UTF-16 without a mark": savedAsUTF16(k.text, false),
+		"UTF-16 LE": savedAsUTF16("\ufeff"+ends("\r\n"), false), "UTF-16 BE": savedAsUTF16("\ufeff"+k.text, true),
 		"spaces and empty lines": "\n  " + ends(" \t\n\n  "),
 	}
 	if k.comments {
@@ -98,7 +98,7 @@ func (k savedKind) readable() map[string]string {
 
 // unreadable returns files that must be refused, by the cause that the message names.
 func (k savedKind) unreadable() map[string]string {
-	all := map[string]string{"UTF-8": savedAsUTF16("\ufeff"+k.text, false) + "added\n", "zero byte": k.text + "\x00\x00"}
+	all := map[string]string{"UTF-8": savedAsUTF16("\ufeff"+k.text, false) + "added\n", "zero byte": k.text + "\x00\x00", "save it as UTF-8": savedAsUTF16(k.text, false)}
 	switch k.name {
 	case "envelope": // it is sent as it is, and may be long
 		delete(all, "zero byte")

@@ -22,7 +22,7 @@ const (
 )
 
 // envelopeFile reads an envelope from a file or from standard input. It changes no byte, unless the file has a byte order
-// mark or is in UTF-16, which no relay accepts.
+// mark, which no relay accepts.
 type envelopeFile struct {
 	io.Reader
 	io.Closer

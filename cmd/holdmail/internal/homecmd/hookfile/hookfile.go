@@ -5,7 +5,6 @@ package hookfile
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -15,7 +14,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf16"
 
 	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -108,30 +106,11 @@ func editLine(path string, h pull.Hook, change func(line string) string) error {
 		return fmt.Errorf("%s has just changed, and has no hook %s any more", path, h.Name)
 	}
 	lines[i] = change(lines[i])
-	return file.Replace(encodeLike(saved, strings.Join(lines, "")))
-}
-
-// encodeLike returns a decoded text in the form of the file that was saved. UTF-16 always gets a byte order mark.
-func encodeLike(saved, text string) string {
-	if strings.Contains(strings.ReplaceAll(saved, "\x00", ""), "\r\n") {
-		text = strings.ReplaceAll(text, "\n", "\r\n")
+	changed, err := durable.EncodeLike(saved, strings.Join(lines, ""))
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
 	}
-	if !durable.IsMarked([]byte(saved)) {
-		return text
-	}
-	text = "\ufeff" + text
-	var order binary.AppendByteOrder = binary.LittleEndian
-	switch saved[0] {
-	case text[0]:
-		return text
-	case 0xfe, 0:
-		order = binary.BigEndian
-	}
-	var encoded []byte
-	for _, unit := range utf16.Encode([]rune(text)) {
-		encoded = order.AppendUint16(encoded, unit)
-	}
-	return string(encoded)
+	return file.Replace(changed)
 }
 
 func isLineOf(h pull.Hook, line string) bool {
@@ -151,12 +130,18 @@ func replaceLine(line string, h pull.Hook) string {
 	}
 }
 
-// Unmark saves a file in plain UTF-8 if it has a byte order mark or is in UTF-16.
+// Unmark saves a file in plain UTF-8 if it has a byte order mark. It fails if the file is not text.
 func Unmark(path string) error {
 	file := durable.TextFile{Path: path}
 	saved, err := file.Read()
-	if err != nil || !durable.IsMarked([]byte(saved)) {
+	if err != nil {
 		return err
+	}
+	if _, err := durable.DecodeText([]byte(saved)); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	if !durable.IsMarked([]byte(saved)) {
+		return nil
 	}
 	return file.Edit(func(text string) string { return text })
 }

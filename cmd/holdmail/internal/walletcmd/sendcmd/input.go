@@ -73,25 +73,13 @@ func readText(ctx context.Context, maxBytes int) (string, error) {
 		if text, err = durable.DecodeText(saved); err != nil {
 			return "", errNotText
 		}
-	} else if isWideOrBinary(saved) {
+	} else if bytes.IndexByte(saved, 0) >= 0 {
 		return "", errNotText
 	}
 	if line, ok := strings.CutSuffix(text, "\n"); ok {
 		text = strings.TrimSuffix(line, "\r")
 	}
 	return text, nil
-}
-
-// isWideOrBinary reports whether the input is UTF-16 or binary, although it may be valid UTF-8. In UTF-16, a line end has
-// a zero byte, and every other byte of a text in Greek, Cyrillic, Hebrew or Arabic is a control character.
-func isWideOrBinary(saved []byte) bool {
-	controls := 0
-	for _, b := range saved {
-		if b < '\a' {
-			controls++
-		}
-	}
-	return 3*controls > len(saved) || len(saved)%2 == 0 && (bytes.HasSuffix(saved, []byte("\n\x00")) || bytes.HasSuffix(saved, []byte("\x00\n")))
 }
 
 // sizeOf returns the size of those files that have one, in bytes.
