@@ -14,7 +14,6 @@ import (
 // Relay checks a running relay by its figures.
 func Relay(s status.Snapshot) []Finding {
 	var f findings
-	s.Store = withCause(s.Store)
 	f.risks(s.Risks, s.Installation)
 	f.clock(s)
 	f.lostStore(s.Store, s.Installation)

@@ -42,9 +42,9 @@ func TestRelayFindsEachProblem(t *testing.T) {
 	}{
 		{"the clock is not synchronised", "timedatectl", func(s *status.Snapshot) { s.ClockSynced = false }},
 		{"the disk with /data/holdmail.db is full", "delete files", func(s *status.Snapshot) { s.Store.Disk.FreeBytes, s.Store.Problem = 32, "the disk is full" }},
-		{"new mail is refused: the mailboxes are full", "MAX_TOTAL_BYTES", func(s *status.Snapshot) { s.Store.Problem = "the mailboxes are full" }},
+		{"new mail is refused: the mailboxes are full", "MAX_TOTAL_BYTES", func(s *status.Snapshot) { s.Store.Problem, s.Store.Full = "the mailboxes are full", "limit" }},
 		{"new mail is refused: the database cannot be used now", "docs/redis.md", func(s *status.Snapshot) {
-			s.Store.Server, s.Store.Problem = "redis://localhost", "the database cannot be used now"
+			s.Store.Server, s.Store.Problem, s.Store.Failing = "redis://localhost", "the database cannot be used now", true
 		}},
 		{"mail takes 80% of its limit", "MAX_TOTAL_BYTES", func(s *status.Snapshot) { s.Store.Bytes = 800 }},
 		{"the number of messages is at 80%", "MAX_MESSAGES", func(s *status.Snapshot) { s.Store.Messages = 80 }},

@@ -63,23 +63,6 @@ func (f *findings) space(s status.Store, how status.Installation) {
 	}
 }
 
-// withCause returns the figures of a store with Full or Failing set if it has a problem. The relay decides between them.
-// Up to release 6, it reports a lack of room only in the text of Problem, so withCause matches those words.
-func withCause(s status.Store) status.Store {
-	switch {
-	case s.Problem == "" || s.Full != "" || s.Failing:
-	case strings.Contains(s.Problem, "the disk is full"):
-		s.Full = problemkind.FullByDisk
-	case strings.Contains(s.Problem, problemkind.ReleasedMemoryFull):
-		s.Full = problemkind.FullByMemory
-	case strings.Contains(s.Problem, "storage is full"), s.Server == "":
-		s.Full = problemkind.FullByLimit
-	default: // The earliest releases did not send Failing either.
-		s.Failing = true
-	}
-	return s
-}
-
 // isFullerByCount reports whether the number of messages is nearer to its limit than their size.
 func isFullerByCount(s status.Store) bool {
 	return s.MaxMessages > 0 && s.MaxBytes > 0 && percent(s.Messages, s.MaxMessages) > percent(s.Bytes, s.MaxBytes)

@@ -37,14 +37,11 @@ func TestAStoreIsFullOrFailingAsItsRelaySays(t *testing.T) {
 		store    status.Store
 		kind, do string
 	}{
-		"maxmemory":                {status.Store{Server: redis, Problem: "other words", Full: "memory"}, "store-full", "maxmemory"},
-		"a limit on Redis":         {status.Store{Server: redis, Problem: "other words", Full: "limit"}, "store-full", "MAX_TOTAL_BYTES"},
-		"a limit of the count":     {status.Store{File: file, Problem: "other words", Full: "limit", Messages: 1, MaxMessages: 1, MaxBytes: 1}, "store-full", "MAX_MESSAGES"},
-		"a cause of a later one":   {status.Store{File: file, Problem: "other words", Full: "inodes"}, "store-full", "the log"},
-		"a failure that quotes":    {status.Store{Server: redis, Problem: "ERR storage is full", Failing: true}, "store-fails", "docs/redis.md"},
-		"maxmemory of release 6":   {status.Store{Server: redis, Problem: "the memory of the database is full: Redis has reached maxmemory"}, "store-full", "maxmemory"},
-		"a limit of release 6":     {status.Store{Server: redis, Problem: "storage is full, except for mailboxes that are in use"}, "store-full", "MAX_TOTAL_BYTES"},
-		"a full disk of release 6": {status.Store{File: file, Disk: &status.Disk{FreeBytes: 1}, Problem: "the disk is full"}, "disk-full", "delete files"},
+		"maxmemory":              {status.Store{Server: redis, Problem: "other words", Full: "memory"}, "store-full", "maxmemory"},
+		"a limit on Redis":       {status.Store{Server: redis, Problem: "other words", Full: "limit"}, "store-full", "MAX_TOTAL_BYTES"},
+		"a limit of the count":   {status.Store{File: file, Problem: "other words", Full: "limit", Messages: 1, MaxMessages: 1, MaxBytes: 1}, "store-full", "MAX_MESSAGES"},
+		"a cause of a later one": {status.Store{File: file, Problem: "other words", Full: "inodes"}, "store-full", "the log"},
+		"a failure that quotes":  {status.Store{Server: redis, Problem: "ERR storage is full", Failing: true}, "store-fails", "docs/redis.md"},
 	} {
 		s := status.Snapshot{Store: tt.store, ClockSynced: true, Endpoint: "https://relay.example"}
 		if tt.store.Failing {

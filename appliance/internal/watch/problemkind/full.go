@@ -7,5 +7,5 @@ const (
 	FullByMemory = "memory" // The Redis server has reached maxmemory.
 )
 
-// ReleasedMemoryFull is how release 6 and earlier ones say FullByMemory, in their status and their records of alerts.
+// ReleasedMemoryFull is how release 6 and earlier ones say FullByMemory, in their records of alerts.
 const ReleasedMemoryFull = "the memory of the database is full"
