@@ -269,8 +269,8 @@ func TestA502NamesDockerIfTheRelayListensOnLoopback(t *testing.T) {
 		s := at(serve(t, answers(http.StatusBadGateway, "")))
 		s.Address = address
 		got := doctor.Address(t.Context(), s)[0]
-		if strings.Contains(got.Plain, "172.17.0.1:5000") != want || got.Do != "see its log, and check that it can pass requests on to "+address {
-			t.Errorf("%s: got %+v; want Docker's address only in Plain: %t", address, got, want)
+		if strings.Contains(got.Do, "172.17.0.1:5000") != want || !strings.HasPrefix(got.Do, "see its log, and check that it can pass requests on to "+address) {
+			t.Errorf("%s: got %+v; want Docker's address: %t", address, got, want)
 		}
 	}
 }

@@ -23,7 +23,7 @@ import (
 // fits it.
 type cause struct {
 	why, do       string
-	more          string // follows do at a terminal
+	more          string // ends the advice if the failure is a problem
 	unconnected   bool   // there was no connection, which may be so from this machine only
 	ofCertificate bool   // the server has no certificate that this machine accepts
 }

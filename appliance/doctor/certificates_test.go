@@ -19,12 +19,12 @@ func TestDoctorSaysHowToEndOnlyAFurtherDomain(t *testing.T) {
 	}
 }
 
-func TestAFailedOrderNamesCloudflareOnlyAtATerminal(t *testing.T) {
+func TestAFailedOrderNamesCloudflare(t *testing.T) {
 	var f findings
 	f.certificates(status.Snapshot{Certificates: []status.Certificate{{Failure: "refused"}, {}, {Failure: "no route", Unreached: true}, {Failure: "damaged", File: "cert.pem"}}})
 	for i, got := range f {
-		if strings.Contains(got.Plain, "Cloudflare") != (i == 0) || strings.Contains(got.Do, "Cloudflare") {
-			t.Errorf("certificate %d: got %+v, want Cloudflare only in Plain of the first", i, got)
+		if strings.Contains(got.Do, "Cloudflare") != (i == 0) {
+			t.Errorf("certificate %d: got %+v, want Cloudflare only for the first", i, got)
 		}
 	}
 }

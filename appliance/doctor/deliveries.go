@@ -183,8 +183,7 @@ func (f *findings) failure(ctx context.Context, h HomeComputer, l *failedLog, ke
 	case key.kind == tested:
 		f.hint(fmt.Sprintf("holdmail hook test %s tries again, and %s takes the last one off this list", hook.Name, l.dropCommand(found.entry)), "%s", text)
 	case pull.IsStray(found.entry, found.target):
-		f.hint("browsers, link previews and scanners cause this; "+do, "%s", text).
-			plainly("this is usually harmless, because browsers, link previews and scanners cause this; " + do)
+		f.hint("this is usually harmless, because browsers, link previews and scanners cause this; "+do, "%s", text)
 	default:
 		f.wrong(problemkind.HookFailed, do+", or clear this with holdmail doctor --dismiss", "%s", text).about(key.hook + " " + what).counting(int64(found.count)).lastAt(found.last)
 	}

@@ -26,8 +26,6 @@ type Finding struct {
 	Do   string `json:"do,omitempty"` // what to do about it; empty if all is well
 	// Hint is advice on something that is no problem, or that was not tested. Do is then empty.
 	Hint string `json:"hint,omitempty"`
-	// Plain, if it is set, replaces Do or Hint at a terminal. Those two keep their words, because programs read them.
-	Plain string `json:"-"`
 
 	// Kind and Subject are those of a status.Problem. A hint that has them says why that problem was not tested.
 	// A finding that has them, and neither Do nor Hint, says that the check for that problem has passed.
@@ -59,9 +57,6 @@ func InFile(path string, all []Finding) []Finding {
 		}
 		if setting().MatchString(f.Hint) {
 			all[i].Hint += " (settings: " + path + ")"
-		}
-		if setting().MatchString(f.Plain) {
-			all[i].Plain += " (settings: " + path + ")"
 		}
 	}
 	return all
@@ -106,16 +101,10 @@ func (f *Finding) about(subject string) *Finding {
 	return f
 }
 
-// plainly gives a finding the advice that a terminal shows.
-func (f *Finding) plainly(advice string) *Finding {
-	f.Plain = advice + container.AboutLoopback(f.Text)
-	return f
-}
-
-// adding gives a problem further advice, which only a terminal shows. advice may be "".
+// adding gives a problem further advice. advice may be "".
 func (f *Finding) adding(advice string) *Finding {
 	if advice != "" {
-		f.Plain = f.Do + "; " + advice
+		f.Do += "; " + advice
 	}
 	return f
 }
@@ -156,8 +145,7 @@ func (d Dismissed) Apply(all []Finding) (rest []Finding) {
 		switch {
 		case !dismissed || !f.Wrong():
 		case f.Optional:
-			f.Do, f.Hint = "", "this check is dismissed, and counts again once it has worked"
-			f.Plain = "you have dismissed this problem, so it is only a hint; if it ends and comes back, doctor reports it as a problem again"
+			f.Do, f.Hint = "", "you have dismissed this problem, so it is only a hint; if it ends and comes back, doctor reports it as a problem again"
 		case !f.Last.IsZero() && f.Last.UnixMilli() == last.UnixMilli():
 			// The times must be equal, because the clock may have been set back. A restart may drop fractions of a millisecond.
 			continue

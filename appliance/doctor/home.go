@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -95,7 +94,6 @@ func checkHome(ctx context.Context, h HomeComputer) (f findings, seen homeResult
 	f.lostAtRelay(h, losses)
 	f.homeAlerts(h, seen.pull)
 	f[ofPull:].adviseOnRoutes(noRouteAdvice)
-	f.endPlainly(noRouteAdvice, plainNoRouteAdvice)
 	f.explainTarget()
 	return f, seen
 }
@@ -118,23 +116,14 @@ func (f findings) adviseOnRoutes(advice string) {
 	}
 }
 
-// endPlainly makes a terminal show plain in place of end, in each advice that ends so. An empty end changes nothing.
-func (f findings) endPlainly(end, plain string) {
-	for i, p := range f {
-		if end != "" && strings.HasSuffix(p.Do, end) {
-			f[i].Plain = strings.TrimSuffix(cmp.Or(p.Plain, p.Do), end) + plain
-		}
-	}
-}
-
 func (f *findings) settings(files HomeFiles) {
 	own := strings.Join(files.Overridden, ", ")
 	switch _, err := os.Stat(files.Settings); {
 	case own == "":
 		f.ok("the settings are in %s", files.Settings)
 	case errors.Is(err, fs.ErrNotExist):
-		f.hint("write them into that file if holdmail pull is to run as a service", "the settings are this command's own %s; %s does not exist", own, files.Settings).
-			plainly("these settings come from flags or from the environment, which a service does not get: write them into that file before you run holdmail setup --pull")
+		f.hint("these settings come from flags or from the environment, which a service does not get: write them into that file before you run holdmail setup --pull",
+			"the settings are this command's own %s; %s does not exist", own, files.Settings)
 	default:
 		f.ok("the settings are in %s, except for this command's own %s", files.Settings, own)
 	}
@@ -146,8 +135,7 @@ func (f *findings) hooks(h HomeComputer) {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		f.wrong(problemkind.HomeSetup, "correct "+h.Files.Hooks, "%v", err).about("hooks")
 	case len(hooks) == 0:
-		f.wrong(problemkind.NoHooks, "create a hook with holdmail hook new NAME", "this computer has no hooks in %s", h.Files.Hooks).
-			plainly("create a hook with holdmail hook new NAME" + toTarget)
+		f.wrong(problemkind.NoHooks, "create a hook with holdmail hook new NAME"+toTarget, "this computer has no hooks in %s", h.Files.Hooks)
 	default:
 		f.ok("hooks: %d", len(hooks))
 	}
@@ -181,10 +169,9 @@ func (f *findings) relay(ctx context.Context, h HomeComputer) (pull.RelayStatus,
 	address := "HOLDMAIL_PULL_RELAY in " + h.Files.Settings
 	switch {
 	case errors.Is(err, pull.ErrToken), errors.Is(err, pull.ErrOtherKey), errors.Is(err, pull.ErrNoWebhooks):
-		f.wrong(problemkind.HomeSetup, "at the relay, run "+h.Installation.Command("setup --home")+" with the code that holdmail pair --show prints here for "+h.Files.Key+
-			", which sets CONCH_RELAY_SETUP; or correct "+address, "%v", err).about("setup code").
-			plainly("tell the relay about this computer: holdmail pair --show prints the setup code for " + h.Files.Key +
-				". Run " + h.Installation.Command("setup --home CODE") + " at the relay, or set CONCH_RELAY_SETUP=CODE if the relay is in a container. If you meant another relay, correct " + address)
+		f.wrong(problemkind.HomeSetup, "tell the relay about this computer: holdmail pair --show prints the setup code for "+h.Files.Key+
+			". Run "+h.Installation.Command("setup --home CODE")+" at the relay, or set CONCH_RELAY_SETUP=CODE if the relay is in a container. If you meant another relay, correct "+address,
+			"%v", err).about("setup code")
 	case err != nil:
 		f.wrong(problemkind.HomeSetup, callAdvice(err, address)+ifNoRoute(err, noRouteAdvice), "%v", err).about("relay")
 	default:

@@ -70,8 +70,8 @@ func (f *findings) pull(h HomeComputer) PullStatus {
 			"holdmail pull: deliveries refused for their time: %d, %s outside the allowed range", n, s.TimeOff)
 	}
 	if isNearlyFull(s.LedgerBytes, s.LedgerMax) {
-		f.wrong(problemkind.LedgerNearlyFull, "raise HOLDMAIL_PULL_LEDGER_MAX in "+h.Files.Settings, "holdmail pull: its ledger is nearly full, with %d of %d bytes; pull fetches nothing when it is full", s.LedgerBytes, s.LedgerMax).
-			plainly("raise HOLDMAIL_PULL_LEDGER_MAX in " + h.Files.Settings + ", and run " + h.Restart + "; the ledger lists the deliveries that your programs have had, so that none runs twice")
+		f.wrong(problemkind.LedgerNearlyFull, "raise HOLDMAIL_PULL_LEDGER_MAX in "+h.Files.Settings+", and run "+h.Restart+"; the ledger lists the deliveries that your programs have had, so that none runs twice",
+			"holdmail pull: its ledger is nearly full, with %d of %d bytes; pull fetches nothing when it is full", s.LedgerBytes, s.LedgerMax)
 	}
 	switch {
 	case len(*f) > before:

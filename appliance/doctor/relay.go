@@ -99,9 +99,8 @@ func (f *findings) gatekeeper(g *status.Gatekeeper, t *status.Tor) {
 	switch {
 	case g == nil || g.Problem == "" && g.Answered == nil: // nobody has needed it
 	case g.Problem != "" && g.Unexpected:
-		f.hint("anybody can ask for such a DID; if you use Archon, start the Gatekeeper and set ARCHON_GATEKEEPER_URL, which makes this a problem",
-			"a client has asked for a DID that needs a Gatekeeper, and the Gatekeeper does not answer: %s", g.Problem).
-			plainly("ignore this unless you use Archon, because anybody can ask for such a DID; if you use Archon, start the Gatekeeper and set ARCHON_GATEKEEPER_URL")
+		f.hint("ignore this unless you use Archon, because anybody can ask for such a DID; if you use Archon, start the Gatekeeper and set ARCHON_GATEKEEPER_URL",
+			"a client has asked for a DID that needs a Gatekeeper, and the Gatekeeper does not answer: %s", g.Problem)
 	case g.Problem != "":
 		f.wrong(problemkind.Gatekeeper, "start the Gatekeeper, correct ARCHON_GATEKEEPER_URL, or remove gatekeeper from HOLDMAIL_RESOLVERS if you do not need it; the next fetch for such a DID tests it"+withoutTor(t, g.URL),
 			"owners of some DIDs cannot fetch their mail, because the Gatekeeper does not answer: %s", g.Problem)

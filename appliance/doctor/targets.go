@@ -75,11 +75,15 @@ func hookNames(hooks []pull.Hook) string {
 
 const toTarget = " --to TARGET"
 
-// explainTarget makes a terminal say what the word TARGET stands for, in each advice that has it.
+// explainTarget says what the word TARGET stands for, in each advice that has it.
 func (f findings) explainTarget() {
+	const meaning = "; TARGET is a script, a port or a URL"
 	for i, p := range f {
-		if advice := cmp.Or(p.Plain, p.Do, p.Hint); strings.Contains(advice, toTarget) {
-			f[i].Plain = advice + "; TARGET is a script, a port or a URL"
+		if strings.Contains(p.Do, toTarget) {
+			f[i].Do += meaning
+		}
+		if strings.Contains(p.Hint, toTarget) {
+			f[i].Hint += meaning
 		}
 	}
 }

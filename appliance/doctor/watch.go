@@ -129,7 +129,6 @@ func (a *homeAlerts) check(ctx context.Context) []Finding {
 	unsettled := a.slept() || isNetworkError(seen.relay) && !a.hasNetwork()
 	echoes := a.echoes(seen)
 	for i := range f {
-		f[i].Plain = "" // no alert shows it, and it may have the id of a hook
 		if p := &f[i]; p.Wrong() {
 			p.unsure = p.unsure || unsettled && p.Last.IsZero() || slices.Contains(echoes, p.Key)
 			p.Text = a.ids.hide(p.Text)

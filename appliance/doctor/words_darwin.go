@@ -4,7 +4,6 @@ const (
 	trustedCertificates = "the keychain"
 	trustAtHome         = "add it to the keychain (SSL_CERT_FILE in %s has no effect on a Mac)"
 	sameFolder          = "the same user"
-	noRouteAdvice       = "; macOS may also deny the home network: allow holdmail, or the terminal that runs it, in System Settings > Privacy & Security > Local Network"
-	plainNoRouteAdvice  = "; macOS may also keep holdmail out of the home network: run holdmail pull in Apple's Terminal, which is always allowed, " +
+	noRouteAdvice       = "; macOS may also keep holdmail out of the home network: run holdmail pull in Apple's Terminal, which is always allowed, " +
 		"or allow the service as https://github.com/holdmail/holdmail/blob/main/docs/desktops.md#no-route-to-host shows"
 )

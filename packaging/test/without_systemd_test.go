@@ -21,7 +21,7 @@ func TestTheExamplesOfTheREADMEWorkWithoutSystemd(t *testing.T) {
 	}
 	const addHome = `holdmail setup --home "$(holdmail pair --show)"`
 	later = strings.NewReplacer(
-		addHome, addHome+" >~/piped; script -qec '"+addHome+"' /dev/null </dev/null >~/shown; kill $!; wait\n"+start(named[1]),
+		addHome, addHome+" >~/piped; kill $!; wait\n"+start(named[1]),
 		"holdmail setup --pull", named[2]+" >/dev/null 2>&1 &\nuntil holdmail doctor home >/dev/null 2>&1; do kill -0 $!; sleep 0.2; done",
 	).Replace(later)
 
@@ -29,9 +29,7 @@ func TestTheExamplesOfTheREADMEWorkWithoutSystemd(t *testing.T) {
 	b.write(t, "srv/typed", "set -eo pipefail; trap 'kill $(jobs -p)' EXIT; cd; tar -xzf "+b.dist+"/holdmail-linux-amd64.tar.gz; cd holdmail\n"+start(install)+later)
 	wantOutputOfTheREADME(t, b.run(t, `useradd --create-home ann; echo a-secret-that-ann-has-made-up | timeout 300 unshare --mount sh -ec '
 mount -t tmpfs empty /run; exec setpriv --reuid ann --regid ann --clear-groups --reset-env bash /srv/typed'; test -s /home/ann/deployed`))
-	for file, want := range map[string]bool{"shown": true, "piped": false} {
-		if last := b.run(t, "tail -n 1 /home/ann/"+file); strings.Contains(last, "restart") != want {
-			t.Errorf("the %s output of setup --home ends with %q, want the restart: %t", file, last, want)
-		}
+	if last := b.run(t, "tail -n 1 /home/ann/piped"); !strings.Contains(last, "restart") {
+		t.Errorf("the output of setup --home ends with %q, want the restart", last)
 	}
 }

@@ -98,24 +98,19 @@ func printFindings(all []doctor.Finding) error {
 	}
 	for _, f := range all {
 		if f.Hint != "" {
-			fmt.Printf("hint  %s\n      %s\n", terminal.Text(f.Text), advice(f))
+			fmt.Printf("hint  %s\n      %s\n", terminal.Text(f.Text), terminal.Text(f.Hint))
 		}
 	}
 	for _, f := range all {
 		if f.Wrong() {
 			wrong++
-			fmt.Printf("WRONG %s\n      %d. %s\n", terminal.Text(f.Text), wrong, advice(f))
+			fmt.Printf("WRONG %s\n      %d. %s\n", terminal.Text(f.Text), wrong, terminal.Text(f.Do))
 		}
 	}
 	if wrong > 0 {
 		return fmt.Errorf("problems found: %d; act on them in this order", wrong)
 	}
 	return nil
-}
-
-// advice returns what to do about a finding, for standard output.
-func advice(f doctor.Finding) string {
-	return terminal.Text(cli.Wording(cmp.Or(f.Do, f.Hint), cmp.Or(f.Plain, f.Do, f.Hint)))
 }
 
 // printDismissed prints the problems that a dismissal has cleared, and returns their number.

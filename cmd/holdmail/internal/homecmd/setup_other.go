@@ -56,11 +56,9 @@ func (s Setup) Run(command *kong.Context) error {
 	}
 	fmt.Printf("Wrote the definition of the service to %s\n", file)
 	if replaces {
-		fmt.Printf("%s%s\n", cli.Wording("It replaces an earlier one. If that is on, first turn it off: ",
-			"It replaces an earlier definition. If the service is on, first turn it off with\n    "), service.TurnOffCommand())
+		fmt.Printf("It replaces an earlier definition. If the service is on, first turn it off with\n    %s\n", service.TurnOffCommand())
 	}
-	format := cli.Wording("%s\n    %s\nThen %s doctor home tells whether it works.\nIts log is %s, with at most %d MiB; older lines move to pull.log.old.\n",
-		"%s\n    %s\nOnce it has started, run %s doctor home to see whether it works.\nThe service writes its log to %s. At %d MiB, that file becomes pull.log.old.\n")
+	const format = "%s\n    %s\nOnce it has started, run %s doctor home to see whether it works.\nThe service writes its log to %s. At %d MiB, that file becomes pull.log.old.\n"
 	_, err = fmt.Printf(format, service.HowToTurnOn, service.TurnOnCommand(file), cli.ProgramName(), log, atlogin.MaxLog>>20)
 	return err
 }

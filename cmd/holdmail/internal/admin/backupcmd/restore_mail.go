@@ -110,8 +110,7 @@ func setAside(kept string, why error) string {
 	case v.Fault == boltfile.TooLarge:
 		return text + "Keep it if mail is missing, because " + terminal.Text(v.Evidence) + ", and may be intact. A 64-bit system opens it, and holdmail salvage copies its mail."
 	}
-	return text + cli.Wording("Keep it while you miss mail, which holdmail salvage may find in it; ",
-		"Keep it if mail is missing, because holdmail salvage may find some in it; ") + terminal.Text(v.Evidence) + "."
+	return text + "Keep it if mail is missing, because holdmail salvage may find some in it; " + terminal.Text(v.Evidence) + "."
 }
 
 // printNotBack lists what a backup of the database lacks, and what that means for a relay with the settings c.
@@ -122,7 +121,7 @@ func printNotBack(c config.Config) {
 		}
 		return no
 	}
-	printList("This backup contains only the database. "+cli.Wording("Not back", "These things stay missing")+", unless this machine has them already:", []string{
+	printList("This backup contains only the database. These things stay missing, unless this machine has them already:", []string{
 		"the settings",
 		"the owners. " + access(c),
 		"the setup codes of home computers. " + state(c.Webhook.On(), "The settings here have some.", "Without them, webhooks get 404."),

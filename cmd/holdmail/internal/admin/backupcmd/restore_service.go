@@ -71,8 +71,7 @@ func (s *restoration) start(ctx context.Context) error {
 		if installed.How() == status.Container && s.relay.SettingsFile == installed.FileForServe() {
 			fmt.Printf("restored. Start the container, which reads %s.\n\n", s.relay.SettingsFile)
 		} else {
-			how := cli.Wording("its settings, without which it is open to everybody", "this command, because it is open to everybody without its settings")
-			fmt.Printf("restored. Start the relay with %s:\n\n    holdmail serve --env-file %s\n\n", how, terminal.ShellWord(s.relay.SettingsFile))
+			fmt.Printf("restored. Start the relay with this command, because it is open to everybody without its settings:\n\n    holdmail serve --env-file %s\n\n", terminal.ShellWord(s.relay.SettingsFile))
 		}
 		printRecovery(s.Config)
 		return nil

@@ -93,7 +93,7 @@ func (f NightlyFlags) SetUpBackups(ctx context.Context, s relaycli.ServiceSettin
 		return fmt.Errorf("%w\nfix that and run this again: %s", cli.Interrupted(ctx, err), f.keyAfterFailure(made))
 	}
 	cli.WarnIfInMemory(n.Folder, "the backups")
-	fmt.Println(cli.Wording("No backup has your identity, which opens the mail. It needs a copy of its own: see holdmail identity show --phrase", identityAdvice))
+	fmt.Println(identityAdvice)
 	adviseOnUserFolder(relay.Config)
 	fmt.Printf("A backup is made every night, and the newest %d stay. On a new machine, install holdmail and run:\n\n    sudo holdmail restore %s\n", n.Keep, terminal.ShellWord(n.Folder))
 	return nil

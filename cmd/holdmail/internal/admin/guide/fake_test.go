@@ -61,7 +61,7 @@ func (f *fake) Connects(context.Context, string) bool { return !f.isolated }
 func (f *fake) CheckEndpoint(_ context.Context, s state) doctor.Finding {
 	f.checked = append(f.checked, s.PublicURL)
 	if strings.Contains(s.PublicURL, "typo") {
-		return doctor.Finding{Text: "no such name", Do: "correct it", Plain: "correct the URL"}
+		return doctor.Finding{Text: "no such name", Do: "correct the URL"}
 	}
 	return doctor.Finding{Text: "the relay answers"}
 }

@@ -191,12 +191,12 @@ func (d *dialogue) testProxy(ctx context.Context) error {
 	case ctx.Err() != nil:
 		return errLeft
 	case f.Wrong():
-		d.say("WRONG %s\n      %s", f.Text, cmp.Or(f.Plain, f.Do))
+		d.say("WRONG %s\n      %s", f.Text, f.Do)
 		d.say("To correct the URL or the proxy's address without leaving, answer y, and choose 3 again.")
 		d.say("If both are right, and the proxy comes later or answers only from outside, go on with Enter.")
 		return errFailed
 	case f.Hint != "":
-		d.say("hint  %s\n      %s", f.Text, cmp.Or(f.Plain, f.Hint))
+		d.say("hint  %s\n      %s", f.Text, f.Hint)
 	default:
 		d.say("ok    %s", f.Text)
 	}

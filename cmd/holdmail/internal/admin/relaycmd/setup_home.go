@@ -13,7 +13,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/admin/relaycli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
 )
 
@@ -54,7 +53,7 @@ func AddHome(ctx context.Context, relay installed.Relay, code string) error {
 		fmt.Printf("at home, if you have not yet: holdmail pair --relay %s\nthen: holdmail hook new NAME, and holdmail setup --pull\n", address)
 	}
 	if !relay.HasService() {
-		fmt.Print(cli.Wording("", "the relay accepts these webhooks only after its next start: "+relay.RestartCommand()+"\n"))
+		fmt.Println("the relay accepts these webhooks only after its next start:", relay.RestartCommand())
 	}
 	return nil
 }

@@ -1,7 +1,6 @@
 package pagecmd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -49,9 +48,9 @@ func (c *checks) cards(ctx context.Context, m mask) (cards []card, checked time.
 	var hints []card
 	for _, f := range c.found {
 		if f.Wrong() {
-			cards = append(cards, card{bad, m.show(f.Text), m.show(cmp.Or(f.Plain, f.Do))})
+			cards = append(cards, card{bad, m.show(f.Text), m.show(f.Do)})
 		} else if f.Hint != "" {
-			hints = append(hints, card{neutral, m.show(f.Text), m.show(cmp.Or(f.Plain, f.Hint))})
+			hints = append(hints, card{neutral, m.show(f.Text), m.show(f.Hint)})
 		}
 	}
 	return append(cards, hints...), c.ended
@@ -83,7 +82,7 @@ func (s *server) findings(ctx context.Context) (found []doctor.Finding) {
 		if named := namedEvent().FindStringSubmatch(f.Text); named != nil {
 			if e, d, m, err := s.openNumber(context.WithoutCancel(ctx), named[1]); err == nil {
 				m = m.withCredentials(withShortHead(d.Request), s.targetsOf(e))
-				found[i].Text, found[i].Do, found[i].Plain = m.hideFrom(minSecret, f.Text), m.hideFrom(minSecret, f.Do), m.hideFrom(minSecret, f.Plain)
+				found[i].Text, found[i].Do = m.hideFrom(minSecret, f.Text), m.hideFrom(minSecret, f.Do)
 			}
 		}
 	}

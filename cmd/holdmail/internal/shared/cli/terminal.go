@@ -20,14 +20,6 @@ import (
 // IsTerminal reports whether f is a terminal.
 func IsTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
 
-// Wording chooses a text for standard output. A file or a pipe gets piped, which never changes, because programs read it.
-func Wording(piped, atTerminal string) string {
-	if IsTerminal(os.Stdout) {
-		return atTerminal
-	}
-	return piped
-}
-
 // Columns returns the width of a terminal, or 0 for another file.
 func Columns(f *os.File) int {
 	columns, _, err := term.GetSize(int(f.Fd()))
