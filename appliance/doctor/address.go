@@ -39,8 +39,8 @@ func Address(ctx context.Context, s status.Snapshot) []Finding {
 	return Dismissed(s.Dismissed).Apply(slices.Concat(each...))
 }
 
-// addressesOf returns the addresses of a relay, the endpoint first. An older relay may list none, or IP addresses that
-// its certificate does not cover.
+// addressesOf returns the addresses of a relay, the endpoint first. It leaves out the IP addresses that
+// the certificate does not cover.
 func addressesOf(s status.Snapshot) (all []status.Address) {
 	if s.Endpoint != "" {
 		all = append(all, status.Address{Kind: status.KindOf(s.Endpoint), URL: s.Endpoint})
@@ -106,8 +106,6 @@ func (f *findings) answered(s status.Snapshot, a status.Address, self *bool) {
 	switch {
 	case self != nil && *self:
 		f.passed(problemkind.AddressUnreachable, a.URL, "the relay answers at %s (%s)", a.URL, a.Kind)
-	case s.Instance == "": // an older relay cannot be told from others
-		f.ok("a relay answers at %s (%s)", a.URL, a.Kind)
 	case self == nil:
 		f.hint("it is another relay, or a proxy drops the query of the URL: deposit a message there, and see whether holdmail status counts it",
 			"a relay answers at %s (%s), but does not say whether it is this one", a.URL, a.Kind)
@@ -223,14 +221,11 @@ func (f *findings) wayToHooks(ctx context.Context, s status.Snapshot, a status.A
 		return
 	}
 	hooks := status.Address{Kind: a.Kind, URL: strings.TrimSuffix(a.URL, basePath(s)) + "/hooks/"}
-	switch {
-	case !reached:
+	if !reached {
 		f.untested(hooks, "the relay was not reached at its endpoint", "run holdmail doctor again when it answers there")
-	case !answersChecks(s):
-		f.untested(hooks, "the running relay is too old to answer this check", "upgrade and restart it")
-	default:
-		f.callHooks(ctx, s, a, hooks)
+		return
 	}
+	f.callHooks(ctx, s, a, hooks)
 }
 
 // callHooks posts to the hook that has the name of the relay's instance, which stores nothing. a is the endpoint.

@@ -42,7 +42,7 @@ func answers(code int, body string, header ...string) http.HandlerFunc {
 
 func relayNamed(instance string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		fmt.Fprintf(w, `{"ready":true,"self":%v}`, r.FormValue("instance") == instance)
+		fmt.Fprintf(w, `{"check":%q,"self":%v}`, r.FormValue("check"), r.FormValue("instance") == instance)
 	}
 }
 
@@ -100,7 +100,12 @@ func TestAddressExplainsWhatAnswersInPlaceOfTheRelay(t *testing.T) {
 }
 
 func TestAddressSaysOKOnlyOfWhatItHasCalled(t *testing.T) {
-	mine, theirs, silent := serve(t, relayNamed("mine")), serve(t, relayNamed("theirs")), serve(t, answers(200, `{"ready":true}`))
+	strictProxy := http.NewServeMux() // it drops the query, and passes on no other path
+	strictProxy.Handle("/health", answers(200, `{"ready":true}`, "Holdmail-Upload-Limit", "1"))
+	full := http.NewServeMux() // its proxy drops the query
+	full.Handle("/health", answers(503, `{"ready":false}`))
+	full.Handle("/health/mine", answers(200, `{"check":"health","self":true}`))
+	mine, theirs, silent := serve(t, relayNamed("mine")), serve(t, relayNamed("theirs")), serve(t, strictProxy)
 	with := func(s status.Snapshot, change func(*status.Snapshot)) status.Snapshot {
 		change(&s)
 		return s
@@ -111,10 +116,9 @@ func TestAddressSaysOKOnlyOfWhatItHasCalled(t *testing.T) {
 	}{
 		{"no address", "", at("")},
 		{"one of three is dead", "ok WRONG ok", at(mine, mine, "http://"+porttest.Closed(t), mine+"/didcomm")},
-		{"a full relay", "ok", at(serve(t, answers(503, `{"ready":false,"self":true}`)))},
+		{"a full relay", "ok", at(serve(t, full))},
 		{"strangers keep it busy", "hint", at(serve(t, answers(429, "")))},
 		{"a relay that does not say which it is", "hint", at(silent)},
-		{"an older relay", "ok", with(at(silent), func(s *status.Snapshot) { s.Instance = "" })},
 		{"another relay with Redis", "hint", with(at(theirs), func(s *status.Snapshot) { s.Store.Server = "redis://localhost" })},
 		{"onion without a proxy", "ok hint", at(mine, onionURL)},
 		{"onion while Tor is down", "hint", with(at(onionURL), func(s *status.Snapshot) { s.Tor = &status.Tor{Proxy: porttest.Closed(t), ProxyProblem: "refused"} })},
@@ -205,9 +209,7 @@ func TestPastEventsAreDismissedUntilThereAreMore(t *testing.T) {
 }
 
 func TestAddressTestsTheWayToHooks(t *testing.T) {
-	checked := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		fmt.Fprintf(w, `{"check":%q,"self":true}`, r.FormValue("check"))
-	})
+	checked := relayNamed("mine")
 	for _, tt := range []struct {
 		name, want, text string
 		hooks            http.Handler
@@ -227,7 +229,6 @@ func TestAddressTestsTheWayToHooks(t *testing.T) {
 			proxy.Handle("/prefix/didcomm/health", checked)
 			proxy.Handle("/prefix/hooks/{id}", tt.hooks)
 			s := at(serve(t, proxy)+"/prefix/didcomm", serve(t, checked)+"/didcomm")
-			s.Instance = "mine-signed"
 			if got := verdicts(doctor.Address(t.Context(), s)); got != "ok ok" {
 				t.Errorf("a relay without webhooks: %s", got)
 			}
@@ -252,7 +253,6 @@ func TestHooksThatAreNotTestedAreNoProblemAndStayDismissed(t *testing.T) {
 		{"WRONG hint", answers(401, "")},
 		{"WRONG hint", relayNamed("theirs")},
 		{"hint hint", answers(429, "")},
-		{"ok hint", relayNamed("mine")}, // an older relay
 	} {
 		s := at(serve(t, tt.server))
 		s.Webhooks = &status.Webhooks{}

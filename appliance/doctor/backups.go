@@ -80,7 +80,7 @@ func (f *findings) nightlyBackup(s status.Snapshot) {
 	if unit.Result == "success" && unit.Time.After(r.Succeeded) { // the unit may run another program
 		r.Succeeded = unit.Time
 	}
-	if r.Succeeded.IsZero() && s.Backup != nil { // the timer is new, or the relay is too old to tell the kinds apart
+	if r.Succeeded.IsZero() && s.Backup != nil { // the timer is new, or the record does not tell the kinds apart
 		r.Succeeded = s.Backup.Time
 	}
 	switch {

@@ -43,10 +43,6 @@ func isListener(s status.Snapshot, a status.Address) bool {
 	return a.Kind == status.UnixSocket || err == nil && a.URL != s.Endpoint && strings.HasSuffix(s.Address, ":"+u.Port())
 }
 
-// answersChecks reports whether a relay answers the calls of doctor apart from all others. The name of an older relay's
-// instance has no signature.
-func answersChecks(s status.Snapshot) bool { return strings.Contains(s.Instance, "-") }
-
 // answer is what a relay says to a check, or to a call of /health that it does not know as one.
 type answer struct {
 	Check       string // names the call, so that no cache and no other route can give the answer
@@ -71,7 +67,7 @@ func askHealth(ctx context.Context, s status.Snapshot, a status.Address, preambl
 		return said.Self, nil
 	case !isJSON || said.Ready == nil || res.StatusCode != http.StatusOK && res.StatusCode != http.StatusServiceUnavailable:
 		return nil, wrongAnswer{res, body}
-	case !answersChecks(s), said.Self != nil && !*said.Self:
+	case said.Self != nil && !*said.Self:
 		return said.Self, nil
 	}
 	// Many programs say that they are ready. So does the relay, if a proxy has dropped the query.

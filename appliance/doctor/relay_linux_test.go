@@ -25,8 +25,9 @@ func TestAddressCallsASocketThatDemandsTheProxyProtocol(t *testing.T) {
 	accept(t, l, func(conn net.Conn) {
 		r := bufio.NewReader(conn)
 		if line, _ := r.ReadString('\n'); strings.HasPrefix(line, "PROXY ") {
-			_, _ = http.ReadRequest(r)
-			fmt.Fprint(conn, "HTTP/1.0 200 OK\r\n\r\n", `{"ready":true,"self":true}`)
+			if request, err := http.ReadRequest(r); err == nil {
+				fmt.Fprintf(conn, "HTTP/1.0 200 OK\r\n\r\n"+`{"check":%q,"self":true}`, request.FormValue("check"))
+			}
 		}
 	})
 	s := at("")

@@ -142,7 +142,7 @@ func (m *model) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			m.hear(line)
 		}
 	default:
-		io.WriteString(w, `{"ready":true,"self":true}`)
+		io.WriteString(w, `{"check":"`+r.FormValue("check")+`","self":true}`)
 	}
 }
 

@@ -27,13 +27,13 @@ type watched struct {
 
 func newWatched(t *testing.T) *watched {
 	w := &watched{t: t, start: time.Now(), alter: func(*status.Snapshot) {}}
-	server := httptest.NewServer(http.HandlerFunc(func(answer http.ResponseWriter, _ *http.Request) {
+	server := httptest.NewServer(http.HandlerFunc(func(answer http.ResponseWriter, r *http.Request) {
 		w.calls.Add(1)
 		if w.dead.Load() {
 			answer.WriteHeader(http.StatusBadGateway)
 			return
 		}
-		io.WriteString(answer, `{"ready":true,"self":true}`)
+		io.WriteString(answer, `{"check":"`+r.FormValue("check")+`","self":true}`)
 	}))
 	t.Cleanup(server.Close)
 	none, _ := dismissals.Open("")

@@ -150,12 +150,12 @@ func (d Doctor) running(ctx context.Context, socket string, s status.Snapshot) r
 	s.Risks = append(s.Risks, risks...)
 	checks, torStuck := withTor(ctx, socket, s.Tor, checkRunning(ctx, s))
 	stuck = append(stuck, torStuck...)
-	inForce, _ := control.InForce(ctx, socket) // an older relay does not report its settings
+	inForce, _ := control.InForce(ctx, socket) // the other checks go on without the settings
 	names := readNames(relay, inForce)
 	found := slices.Concat(settings, checks, stuck, names.Hints, names.OpenOne(ctx, s.Endpoint, checks))
 	return relayReport{
 		found:     append(doctor.InFile(relay.File, found), atBoot(relay)...),
-		dismissed: s.Dismissed, socket: socket, old: s.Instance == "", partial: stuck != nil,
+		dismissed: s.Dismissed, socket: socket, partial: stuck != nil,
 	}
 }
 
@@ -203,7 +203,7 @@ func withTor(ctx context.Context, socket string, t *status.Tor, found []doctor.F
 		return found, nil
 	}
 	circuits := config.Switch(true)
-	running, _ := control.InForce(ctx, socket) // an older relay does not report its settings
+	running, _ := control.InForce(ctx, socket) // the other checks go on without the settings
 	for _, s := range running.Values {
 		if s.Name == "HOLDMAIL_ONION_CIRCUITS" {
 			_ = circuits.UnmarshalText([]byte(s.Value)) // the relay has accepted it
@@ -223,7 +223,6 @@ type relayReport struct {
 	found     []doctor.Finding // includes the dismissed findings
 	dismissed doctor.Dismissed
 	socket    string // "" if the relay is not running
-	old       bool   // the relay is too old to keep dismissals
 	partial   bool   // a check was not made, and no finding has its key
 }
 
@@ -233,16 +232,10 @@ func (r relayReport) Shown() []doctor.Finding { return r.dismissed.Apply(r.found
 // Dismiss has the relay dismiss all that can be dismissed. Earlier dismissals stay, because a check may have been unable
 // to find their problems.
 func (r *relayReport) Dismiss(ctx context.Context) error {
-	all := doctor.Dismiss(r.found)
-	switch {
-	case r.socket == "":
+	if r.socket == "" {
 		return errors.New("the relay keeps what is dismissed, and is not running: start it first")
-	case r.old && len(all) == 0:
-		return nil
-	case r.old:
-		return errors.New("the running relay is too old to dismiss anything: upgrade and restart it")
 	}
-	all = pullcmd.WithDismissed(r.standing(ctx), all)
+	all := pullcmd.WithDismissed(r.standing(ctx), doctor.Dismiss(r.found))
 	unsaved, err := control.Dismiss(ctx, r.socket, all)
 	if err != nil && len(doctor.Dismiss(r.Shown())) == 0 { // nothing new was to be dismissed, so a user with read access gets no error
 		return nil

@@ -20,7 +20,7 @@ import (
 
 // settingsOfRunning returns the installation of the relay at a socket, and what is wrong with its settings file.
 func settingsOfRunning(ctx context.Context, s relaycli.RelaySocket, socket string) (installed.Relay, []doctor.Finding) {
-	running, _ := control.InForce(ctx, socket) // an older relay does not report its settings
+	running, _ := control.InForce(ctx, socket) // the other checks go on without the settings
 	relay, found := s.Candidates().Running(socket, running)
 	if !found {
 		if own, err := cli.DefaultFile("", "holdmail.env"); err == nil && relay.How() != status.Container {
