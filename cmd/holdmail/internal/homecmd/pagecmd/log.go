@@ -1,13 +1,11 @@
 package pagecmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -136,23 +134,13 @@ func isUnchanged(before, now fs.FileInfo) bool {
 	return before != nil && before.ModTime().Equal(now.ModTime()) && before.Size() == now.Size()
 }
 
-// newest answers a query. It sorts and cuts the list itself, because an older pull sends all deliveries, the oldest first.
+// newest answers a query.
 func newest(ctx context.Context, log deliverylog.Log, q query) (found []journal.Entry, err error) {
-	keepNewest := func() {
-		slices.SortFunc(found, func(a, b journal.Entry) int { return cmp.Compare(b.Number, a.Number) })
-		found = found[:min(len(found), q.limit)]
-	}
 	for e, err := range log.List(ctx, history.Selection{Hook: q.hook, Failed: q.failed, Before: q.before, Newest: q.limit}) {
 		if err != nil {
 			return nil, err
 		}
-		if q.before == 0 || e.Number < q.before {
-			found = append(found, e)
-		}
-		if len(found) == 2*q.limit {
-			keepNewest()
-		}
+		found = append(found, e)
 	}
-	keepNewest()
 	return found, nil
 }

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"iter"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -24,9 +23,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/operator"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
-	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/porttest"
@@ -91,23 +88,6 @@ func TestAPullThatDoesNotAnswerIsShownAsStuck(t *testing.T) {
 	check(t, json.Unmarshal(answer.Body.Bytes(), &got))
 	if got.Pull.Tone != bad || got.Pull.Title != "pull is stuck" {
 		t.Errorf("the card is %+v, want a bad one that says that pull is stuck", got.Pull)
-	}
-}
-
-// olderPull sends all deliveries, the oldest first.
-type olderPull struct{ deliverylog.Log }
-
-func (olderPull) List(context.Context, history.Selection) iter.Seq2[journal.Entry, error] {
-	return func(yield func(journal.Entry, error) bool) {
-		for n := uint64(1); n <= 100 && yield(journal.Entry{Number: n}, nil); n++ {
-		}
-	}
-}
-
-func TestTheListOfAnOlderPullIsCutHere(t *testing.T) {
-	got, err := newest(t.Context(), olderPull{}, query{before: 90, limit: 2})
-	if err != nil || len(got) != 2 || got[0].Number != 89 || got[1].Number != 88 {
-		t.Errorf("got %+v, %v; want 89 and 88", got, err)
 	}
 }
 
