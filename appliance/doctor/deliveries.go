@@ -323,7 +323,7 @@ func (l *failedLog) isStrict(e journal.Entry) bool { return l.hooks[e.HookHash].
 // failing reports each hook with deliveries that are failing now. It returns the keys of the problems that are about a
 // program that cannot be reached.
 func (f *findings) failing(h HomeComputer, s PullStatus, l *failedLog) (unreachable []string) {
-	// The log of an older pull does not show them. What was set aside is reported as a past event.
+	// Without the log, only the status shows them. What was set aside is reported as a past event.
 	if len(l.failing) == 0 && s.Handler != "" && (s.Waiting > 0 || s.cannotReach()) {
 		p := f.wrong(problemkind.PullTrouble, "start the program that receives deliveries, repair it, or correct "+h.targetSetting()+"; holdmail pull retries automatically", "holdmail pull: %s", s.Handler).about(handingOver)
 		if s.cannotReach() {

@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 	"maps"
@@ -28,26 +27,6 @@ import (
 type Deliveries interface {
 	List(ctx context.Context, s history.Selection) iter.Seq2[journal.Entry, error]
 	Request(ctx context.Context, id string) (history.Request, error)
-	// Drop gets no ids, so it changes nothing. It only shows whether a pull knows filters.
-	Drop(ctx context.Context, ids []string) (numbers []uint64, err error)
-}
-
-// newOptions checks that a pull knows the options of the hooks. From release 7 on, a pull reports that itself.
-func (f *findings) newOptions(ctx context.Context, h HomeComputer) {
-	hooks, _ := h.Hooks() // an error is reported already
-	hooks = slices.DeleteFunc(slices.Clone(hooks), func(hook pull.Hook) bool { return hook.Version() == 0 })
-	if h.Log == nil || len(hooks) == 0 {
-		return
-	}
-	err := h.Log(ctx, func(log Deliveries) error {
-		_, err := log.Drop(ctx, nil)
-		return err
-	})
-	if errors.Is(err, errors.ErrUnsupported) {
-		f.wrong(problemkind.SettingsChanged, "run "+h.Restart,
-			"the running holdmail pull is older than the options of %s, so it cannot read %s, and goes on with the hooks that it had before",
-			hookNames(hooks), h.Files.Hooks).about(hooksFile)
-	}
 }
 
 // strayQuotes matches a filter that begins with a quote, or has a value in quotes.

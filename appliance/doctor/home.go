@@ -85,7 +85,6 @@ func checkHome(ctx context.Context, h HomeComputer) (f findings, seen homeResult
 	seen.badTarget = slices.ContainsFunc(f[before:], Finding.Wrong)
 	ofPull := len(f)
 	seen.pull = f.pull(h)
-	f.newOptions(ctx, h)
 	failed := f.readFailed(ctx, h)
 	seen.unreachable = f.failing(h, seen.pull, failed)
 	f.age(h, queue, seen.pull)

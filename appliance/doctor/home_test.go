@@ -292,7 +292,6 @@ func wrong(all []doctor.Finding) (problems []doctor.Finding) {
 // fakeLog is the log of a pull that runs.
 type fakeLog struct {
 	requests []history.Request
-	old      bool // it knows no filters
 	opened   int
 }
 
@@ -317,13 +316,6 @@ func (l *fakeLog) Request(_ context.Context, id string) (history.Request, error)
 	}
 	l.opened++
 	return l.requests[n-1], err
-}
-
-func (l *fakeLog) Drop(context.Context, []string) ([]uint64, error) {
-	if l.old {
-		return nil, errors.ErrUnsupported
-	}
-	return nil, nil
 }
 
 func entryOf(name string, number uint64, targets ...journal.Target) journal.Entry {
@@ -481,10 +473,7 @@ func TestAFailingVisitIsAProblemOnlyIfItHoldsUpAnother(t *testing.T) {
 }
 
 func TestAPullThatCannotReadTheHooksIsAProblem(t *testing.T) {
-	h := homeWith(t, "door door-id\nsite site-id timeout=10m")
-	h.log.old = true
-	wantOnly(t, h.check(t), "older than the options of the hook site,", "restart holdmail-pull")
-	h.hooks = h.hooks[:1]
+	h := homeWith(t, "door door-id")
 	wantNone(t, h.check(t))
 	h.pull.HooksError = "permission denied"
 	wantOnly(t, h.check(t), "cannot read the hooks, and goes on with those that it had before: permission denied", "restart holdmail-pull")

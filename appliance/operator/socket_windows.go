@@ -63,7 +63,7 @@ func listen(path, group string) (net.Listener, error) {
 	return listener{l, path, file, opened}, nil
 }
 
-// isLocked reports whether the listener that has written the file still lives. Earlier releases take no lock.
+// isLocked reports whether the listener that has written the file still lives.
 func isLocked(path string) bool {
 	f, err := durable.OpenFile(path, os.O_RDONLY, 0)
 	if err != nil {

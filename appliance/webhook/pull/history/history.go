@@ -28,13 +28,12 @@ type Selection struct {
 	Hook   string    `json:"hook,omitempty"`   // name
 	Failed bool      `json:"failed,omitempty"` // only those that a target refused, that were set aside, or that are failing now
 	Since  time.Time `json:"since,omitzero"`   // the earliest time of receipt at the relay
-	// Newest limits List to that many deliveries, newest first. Before limits it to lower numbers. A pull of release 6
-	// or earlier ignores both.
+	// Newest limits List to that many deliveries, newest first. Before limits it to lower numbers.
 	Newest int    `json:"newest,omitempty"`
 	Before uint64 `json:"before,omitempty"`
-	// Samples has hashes of hooks, and makes List yield only their journal.Journal.Samples. A pull of release 8 or earlier ignores it.
+	// Samples has hashes of hooks, and makes List yield only their journal.Journal.Samples.
 	Samples []string `json:"samples,omitempty"`
-	// Owed makes List show a failure as a repeat if another delivery has made up for it. A pull of release 9 or earlier ignores it.
+	// Owed makes List show a failure as a repeat if another delivery has made up for it.
 	// With IDs, it makes Again leave out each of their own targets that has had the event, or gets it from another delivery.
 	Owed bool `json:"owed,omitempty"`
 }

@@ -195,11 +195,6 @@ func TestAnOlderPullGetsNoOptionThatItLacks(t *testing.T) {
 	f.mustRun("remove", "b")
 	f.wantFile("a 1 to=http://127.0.0.1:3000\n")
 
-	said := stderrOf(t, func() { hookLog{Flags: f.flags().log(), Failed: true}.Run(t.Context()) })
-	if !strings.Contains(said, "--failed leaves out what is failing now") {
-		t.Errorf("hook log --failed says %q, want a warning", said)
-	}
-
 	calls.HandleFunc("POST /drop", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, `{} {"done":true}`) }) // as release 7
 	wantRefused("a 1\n", "new b --dir .", "set a --env A=1", "set a --match a=b", "set a --unless a=b", "set a --max-age 1m",
 		"set a --verify token", "secret a --verify token:X-Door")

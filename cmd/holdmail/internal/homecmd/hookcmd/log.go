@@ -44,9 +44,6 @@ type hookLog struct {
 // Run prints the oldest delivery first.
 func (l hookLog) Run(ctx context.Context) error {
 	selection := history.Selection{Hook: l.Name, Failed: l.Failed, Since: since(l.Since)}
-	if l.Failed {
-		warnOfOlderPull(ctx, l.Flags)
-	}
 	if l.Follow {
 		return l.follow(ctx, selection)
 	}
@@ -76,13 +73,6 @@ func (l hookLog) warnOfName() {
 	hooks, err := hookfile.Read(path)
 	if l.Name != "" && err == nil && !slices.ContainsFunc(hooks, func(h pull.Hook) bool { return h.Name == l.Name }) {
 		cli.Warn("%s has no hook %.70q; %s hook list prints the hooks, and %[3]s hook show prints one delivery", path, l.Name, cli.ProgramName())
-	}
-}
-
-// warnOfOlderPull prints a warning if the pull that runs has a narrower meaning of --failed.
-func warnOfOlderPull(ctx context.Context, f deliverylog.Flags) {
-	if errors.Is(f.CheckPull(ctx, 1), errors.ErrUnsupported) {
-		cli.Warn("--failed leaves out what is failing now, because an older holdmail pull is running: restart it")
 	}
 }
 
@@ -200,9 +190,6 @@ func (r hookReplay) Run(ctx context.Context) error {
 		return err
 	}
 	warnOfScripts(pull.Hook{}, scriptsAmong([]string{to}))
-	if r.Failed {
-		warnOfOlderPull(ctx, r.Flags)
-	}
 	selection, began := history.Selection{IDs: r.IDs, Hook: r.Hook, Failed: r.Failed, Since: since(r.Since)}, time.Now()
 	if to, err = r.withPassword(ctx, selection, to); err != nil {
 		return cli.Interrupted(ctx, err)
@@ -319,9 +306,6 @@ func (d hookDrop) Run(ctx context.Context) error {
 			return nil
 		})
 	})
-	if errors.Is(err, errors.ErrUnsupported) {
-		return errOlderPull("hook drop")
-	}
 	if err != nil {
 		return cli.Interrupted(ctx, err)
 	}

@@ -129,15 +129,9 @@ func (c hookTest) prepare(ctx context.Context, client history.Client) error {
 	if err := deliverylog.CheckAnswers(ctx, client); err != nil {
 		return fmt.Errorf("no event was sent, because %w", err)
 	}
-	err := c.CheckPull(ctx, 1)
-	if err == nil {
-		err = client.Reload(ctx)
-	}
-	switch {
+	switch err := client.Reload(ctx); {
 	case errors.Is(err, operator.ErrNotRunning):
 		return fmt.Errorf("no event was sent, because pull is not running; start it first: %s", service.StartCommand())
-	case errors.Is(err, errors.ErrUnsupported):
-		return fmt.Errorf("no event was sent, because the running pull is an older version, which would take the test for a real event; restart it first: %s", service.RestartCommand())
 	case err != nil:
 		return fmt.Errorf("no event was sent, because pull cannot serve the hook: %w", err)
 	}

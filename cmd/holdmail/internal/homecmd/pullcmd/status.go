@@ -45,7 +45,7 @@ const (
 // statusFile is the content of the file with the status.
 type statusFile struct {
 	doctor.PullStatus
-	// Replay marks a pull that fetches nothing and ends by itself, until it ends. Release 6 and earlier ones never write it.
+	// Replay marks a pull that fetches nothing and ends by itself, until it ends.
 	Replay bool `json:"replay,omitempty"`
 }
 
