@@ -53,14 +53,5 @@ func Ask(ctx context.Context, program, socket, method, path string, body io.Read
 		reason, _ := io.ReadAll(io.LimitReader(res.Body, maxReason))
 		return nil, errors.New(strings.TrimSpace(string(reason)))
 	}
-	err = fmt.Errorf("%s at %s answered %d", program, socket, res.StatusCode)
-	if res.StatusCode == http.StatusNotFound {
-		return nil, unknownCall{err}
-	}
-	return nil, err
+	return nil, fmt.Errorf("%s at %s answered %d", program, socket, res.StatusCode)
 }
-
-// unknownCall is the error of a program that is too old for a call. It counts as errors.ErrUnsupported.
-type unknownCall struct{ error }
-
-func (unknownCall) Is(target error) bool { return target == errors.ErrUnsupported }

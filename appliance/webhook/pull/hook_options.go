@@ -9,15 +9,13 @@ import (
 	"unicode"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
-	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 )
 
 // option is an option in the line of a hook.
 type option struct {
-	name    string
-	version int // see Hook.Version
-	spaces  spaces
+	name   string
+	spaces spaces
 	field
 }
 
@@ -34,23 +32,23 @@ const (
 // options returns the table of all options, in the order of the line.
 var options = sync.OnceValue(func() []option {
 	return []option{
-		{"deadline", 0, dropped, single(func(h *Hook) *time.Duration { return &h.Deadline }, parseDeadline, time.Duration.String)},
-		{"paths", 0, noSpaces, commaList(func(h *Hook) *[]string { return &h.Paths }, addPrefixes)},
-		{"to", 0, quotedPath, repeated(func(h *Hook) *[]string { return &h.To }, addTarget)},
-		{"ready", 0, noSpaces, single(func(h *Hook) *Ready { return &h.Ready }, parseReady, Ready.String)},
-		{"verify", 0, noSpaces, singleText(func(h *Hook) *string { return &h.Verify }, parseSender)},
-		{"relay", 0, noSpaces, singleText(func(h *Hook) *string { return &h.Relay }, parseRelay)},
-		{"on", 1, quoted, commaList(func(h *Hook) *[]string { return &h.On }, addTypes)},
-		{"if", 1, quoted, repeated(func(h *Hook) *[]string { return &h.If }, addCondition)},
-		{"match", 2, quoted, repeated(func(h *Hook) *[]string { return &h.Match }, addPattern)},
-		{"unless", 2, quoted, repeated(func(h *Hook) *[]string { return &h.Unless }, addPattern)},
-		{"max-age", 2, dropped, single(func(h *Hook) *time.Duration { return &h.MaxAge }, parseDuration, durationText)},
-		{"order", 1, noSpaces, singleText(func(h *Hook) *string { return &h.Order }, parseOrder)},
-		{"repeats", 3, noSpaces, singleText(func(h *Hook) *string { return &h.Repeats }, parseRepeats)},
-		{"answer", 4, noSpaces, singleText(func(h *Hook) *string { return &h.Answer }, parseAnswer)},
-		{"timeout", 1, dropped, single(func(h *Hook) *time.Duration { return &h.Timeout }, parseDuration, durationText)},
-		{"dir", 2, quoted, singleText(func(h *Hook) *string { return &h.Dir }, parseFolder)},
-		{"env", 2, quoted, repeated(func(h *Hook) *[]string { return &h.Env }, addVariable)},
+		{"deadline", dropped, single(func(h *Hook) *time.Duration { return &h.Deadline }, parseDeadline, time.Duration.String)},
+		{"paths", noSpaces, commaList(func(h *Hook) *[]string { return &h.Paths }, addPrefixes)},
+		{"to", quotedPath, repeated(func(h *Hook) *[]string { return &h.To }, addTarget)},
+		{"ready", noSpaces, single(func(h *Hook) *Ready { return &h.Ready }, parseReady, Ready.String)},
+		{"verify", noSpaces, singleText(func(h *Hook) *string { return &h.Verify }, parseSender)},
+		{"relay", noSpaces, singleText(func(h *Hook) *string { return &h.Relay }, parseRelay)},
+		{"on", quoted, commaList(func(h *Hook) *[]string { return &h.On }, addTypes)},
+		{"if", quoted, repeated(func(h *Hook) *[]string { return &h.If }, addCondition)},
+		{"match", quoted, repeated(func(h *Hook) *[]string { return &h.Match }, addPattern)},
+		{"unless", quoted, repeated(func(h *Hook) *[]string { return &h.Unless }, addPattern)},
+		{"max-age", dropped, single(func(h *Hook) *time.Duration { return &h.MaxAge }, parseDuration, durationText)},
+		{"order", noSpaces, singleText(func(h *Hook) *string { return &h.Order }, parseOrder)},
+		{"repeats", noSpaces, singleText(func(h *Hook) *string { return &h.Repeats }, parseRepeats)},
+		{"answer", noSpaces, singleText(func(h *Hook) *string { return &h.Answer }, parseAnswer)},
+		{"timeout", dropped, single(func(h *Hook) *time.Duration { return &h.Timeout }, parseDuration, durationText)},
+		{"dir", quoted, singleText(func(h *Hook) *string { return &h.Dir }, parseFolder)},
+		{"env", quoted, repeated(func(h *Hook) *[]string { return &h.Env }, addVariable)},
 	}
 })
 
@@ -92,20 +90,6 @@ func (h *Hook) Unset(option string) error {
 		o.clear(h)
 	}
 	return err
-}
-
-// Version returns the version of the hooks file that the options of the hook need. Release 6 reads version 0,
-// release 7 version 1, release 10 version 2, and release 12 version 3.
-// A running pull that cannot read the file goes on with its former hooks.
-func (h Hook) Version() (version int) {
-	sender, _ := signature.Of(h.Verify) // the zero Sender needs none
-	version = sender.HooksVersion
-	for _, o := range options() {
-		if len(o.values(&h)) > 0 {
-			version = max(version, o.version)
-		}
-	}
-	return version
 }
 
 // writeOptions writes the options as they are in the line of the hook, each after a space.

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook"
-	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
@@ -230,19 +229,4 @@ func (h *home) tellStory(sender, story string) {
 	h.mustPullOnce()
 	h.fail()
 	h.replay(history.Selection{Failed: true}, "")
-}
-
-func TestOnlyNewOptionsRaiseTheVersionOfAHook(t *testing.T) {
-	for options, want := range map[string]int{
-		"": 0, "verify=stripe": 0, "order=strict": 1, "verify=token:X-Key": 2, "max-age=1m": 2,
-		"repeats=Withhold": 3, "verify=token repeats=withhold": 3, "verify=paddle": 3, "verify=hmac:X-Signature order=strict": 3,
-	} {
-		hooks, err := pull.ParseHooks(strings.NewReader("app secret-id " + options))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := hooks[0].Version(); got != want {
-			t.Errorf("%q needs version %d, want %d", options, got, want)
-		}
-	}
 }

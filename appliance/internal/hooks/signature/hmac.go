@@ -26,7 +26,7 @@ func hmacSender(header string) (Sender, error) {
 		return Sender{}, err
 	}
 	return Sender{
-		Name: hmacName + ":" + header, HooksVersion: 3, keys: plainKeys, hmacHeader: header,
+		Name: hmacName + ":" + header, keys: plainKeys, hmacHeader: header,
 		read:    func(webhook.Request) (claim, error) { return claim{}, ErrWrong }, // Check does not call it
 		signNew: form{hash: crypto.SHA256, encoding: encodings()[0]}.signer(header),
 	}, nil

@@ -18,8 +18,6 @@ type Sender struct {
 	spellings []string
 	// alsoFor names the senders that are checked as this one. It is "" for most senders.
 	alsoFor string
-	// HooksVersion is the version of the hooks file from which a hook can name it.
-	HooksVersion int
 	// Deadline is how long a relay may hold the sender, which leaves time for the way there and back. It is 0 if the
 	// sender waits ten seconds or more.
 	Deadline time.Duration
@@ -87,7 +85,7 @@ func senders() []Sender {
 		// It waits five seconds, and its libraries refuse a signature after as many. The id is in the body, and a resend has a
 		// new time. Sources: developer.paddle.com/webhooks/about, and the npm package @paddle/paddle-node-sdk.
 		{
-			Name: "paddle", HooksVersion: 3, Deadline: 4 * time.Second, knownBy: "Paddle-Signature", keys: paddleKeys, read: readPaddle,
+			Name: "paddle", Deadline: 4 * time.Second, knownBy: "Paddle-Signature", keys: paddleKeys, read: readPaddle,
 			sign: signPaddle, signNew: signedBy(signPaddle), signedIDHeader: "Paddle-Signature", idField: "event_id", onlyIfNamed: true,
 			typeFields: []string{"event_type"}, usualHeaders: []string{"User-Agent: Paddle", "Paddle-Version: 1"},
 		},

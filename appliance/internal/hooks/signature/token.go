@@ -45,7 +45,7 @@ func tokenSender(header string) (Sender, error) {
 		name, scheme = tokenName, "Bearer "
 	}
 	return Sender{
-		Name: name, HooksVersion: 2, keys: plainKeys, tokenHeader: header,
+		Name: name, keys: plainKeys, tokenHeader: header,
 		read: func(webhook.Request) (claim, error) { return claim{}, errWrongToken },
 		signNew: func(r *webhook.Request, _ string, keys [][]byte, _ time.Time) {
 			r.Headers = append(r.Headers, [2]string{header, scheme + string(keys[0])})

@@ -46,19 +46,9 @@ func (c Client) Again(ctx context.Context, s Selection, to string) (numbers []ui
 	return c.change(ctx, againPath, question{Selection: s, To: to})
 }
 
-// Drop is Log.Drop. The error is errors.ErrUnsupported if pull is of a release that has no filters and orders.
+// Drop is Log.Drop.
 func (c Client) Drop(ctx context.Context, ids []string) (numbers []uint64, err error) {
 	return c.change(ctx, dropPath, question{Selection: Selection{IDs: ids}})
-}
-
-// HooksVersion returns the highest hooks file version that the running pull can read. See pull.Hook.Version.
-func (c Client) HooksVersion(ctx context.Context) (int, error) {
-	for l, err := range c.ask(ctx, dropPath, question{}) {
-		if !errors.Is(err, errors.ErrUnsupported) {
-			return max(1, l.HooksVersion), err
-		}
-	}
-	return 0, nil
 }
 
 func (c Client) change(ctx context.Context, path string, q question) (numbers []uint64, err error) {

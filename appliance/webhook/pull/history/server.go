@@ -22,8 +22,6 @@ const (
 	dropPath    = "/drop"    // ends the tries of deliveries, and sends their numbers
 	reloadPath  = "/reload"  // has the hooks read and registered
 
-	hooksVersion = 4 // the highest pull.Hook.Version
-
 	maxQuestion  = 1 << 20 // bytes
 	maxFollowers = 8       // followers may take only some of the connections that operator.Serve allows
 )
@@ -37,12 +35,11 @@ type question struct {
 
 // line is a line of a response. The last one has Done or an error, so that the client can tell whether the response is complete.
 type line struct {
-	Entry        *journal.Entry `json:"entry,omitempty"`
-	Sealed       []byte         `json:"sealed,omitempty"`
-	Numbers      []uint64       `json:"numbers,omitempty"`
-	HooksVersion int            `json:"hooksVersion,omitempty"` // for dropPath, which clients call to learn it
-	Error        string         `json:"error,omitempty"`
-	Done         bool           `json:"done,omitempty"`
+	Entry   *journal.Entry `json:"entry,omitempty"`
+	Sealed  []byte         `json:"sealed,omitempty"`
+	Numbers []uint64       `json:"numbers,omitempty"`
+	Error   string         `json:"error,omitempty"`
+	Done    bool           `json:"done,omitempty"`
 }
 
 // Server lets other processes of this user, and root, use a Log.
@@ -113,7 +110,7 @@ func (s *Server) drop(ctx context.Context, q question, out *output) error {
 	if err != nil {
 		return err
 	}
-	return out.write(line{Numbers: numbers, HooksVersion: hooksVersion})
+	return out.write(line{Numbers: numbers})
 }
 
 func (s *Server) reload(ctx context.Context, _ question, _ *output) error {

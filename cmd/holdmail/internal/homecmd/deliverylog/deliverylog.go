@@ -11,13 +11,11 @@ import (
 	"fmt"
 	"iter"
 	"math"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/operator"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
@@ -28,7 +26,6 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
-	"github.com/holdmail/holdmail/storage/filelock"
 )
 
 // Flags are the flags of commands that use the log of deliveries.
@@ -174,49 +171,6 @@ func (f Flags) Entries(ctx context.Context, numbers []uint64) (found []journal.E
 		return nil
 	})
 	return found, err
-}
-
-// CheckPull returns errors.ErrUnsupported if a pull runs that cannot read this version of the hooks file, and another error
-// if it cannot tell. It does not open the journal.
-func (f Flags) CheckPull(ctx context.Context, version int) error {
-	state, err := f.StateFolder(f.State)
-	if err != nil {
-		return nil // no pull can run without the folder
-	}
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
-	defer cancel()
-	socket, file := filepath.Join(state, settings.SocketName), filepath.Join(state, settings.JournalName)
-	for {
-		if operator.Listens(socket) {
-			reads, err := history.Client{Socket: socket}.HooksVersion(ctx)
-			if err == nil && reads < version {
-				return errors.ErrUnsupported
-			}
-			if errors.Is(err, context.DeadlineExceeded) {
-				return errStuck(startTimeout)
-			}
-			if !errors.Is(err, operator.ErrNotRunning) {
-				return err
-			}
-		}
-		if !isLocked(file) {
-			return nil
-		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
-			return fmt.Errorf("a holdmail pull has %s open and does not answer, so it is an older version, or its output says why it has no socket: stop it, repeat this command, and restart it", file)
-		}
-	}
-}
-
-func isLocked(path string) bool {
-	f, err := durable.OpenFile(path, os.O_RDONLY, 0)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	return errors.Is(filelock.Try(f, filelock.Shared), filelock.ErrBusy)
 }
 
 // IsOf reports whether a delivery was sent to a hook. The name does not show that, because another hook may have had it.

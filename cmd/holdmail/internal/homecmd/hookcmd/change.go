@@ -21,7 +21,6 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/deliverylog"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/home"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/hookfile"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/service"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
@@ -59,34 +58,6 @@ func findHook(path, name string) (h pull.Hook, others []pull.Hook, err error) {
 		return h, nil, fmt.Errorf("%s has no hook %.70q; holdmail hook list prints the existing hooks", path, name)
 	}
 	return hooks[i], slices.Concat(hooks[:i], hooks[i+1:]), nil
-}
-
-// checkPull returns an error if a pull runs that could not read a file with these hooks. It would keep its former hooks,
-// and so hand over what a filter is meant to keep back.
-func (f changeFlags) checkPull(ctx context.Context, hooks []pull.Hook) error {
-	version, name := 0, ""
-	for _, h := range hooks {
-		if h.Version() > version {
-			version, name = h.Version(), h.Name
-		}
-	}
-	if version == 0 {
-		return nil
-	}
-	err := f.log().CheckPull(ctx, version)
-	if errors.Is(err, errors.ErrUnsupported) {
-		err = errOlderPull("the options of the hook " + name)
-	}
-	if err != nil {
-		return cli.Interrupted(ctx, fmt.Errorf("nothing was changed: %w", err))
-	}
-	return nil
-}
-
-// errOlderPull says that the running pull lacks a feature, and what to do.
-func errOlderPull(feature string) error {
-	return fmt.Errorf("the holdmail pull that is running is an older version, which does not know %s; restart it, and repeat this command. For a service, run: %s",
-		feature, service.RestartCommand())
 }
 
 // reloadTimeout is how long a command waits for pull to register the hooks.
@@ -202,7 +173,7 @@ func (s hookSet) plan(ctx context.Context, path string) (old, h pull.Hook, err e
 	if err := hookfile.CheckSecretNames(all); err != nil {
 		return old, h, fmt.Errorf("%s: %w", path, err)
 	}
-	return old, h, s.checkPull(ctx, all)
+	return old, h, nil
 }
 
 // newSecrets reads the secrets for a hook that gets a new sender or a file with secrets. It returns nil if they stay.
@@ -300,9 +271,6 @@ func (r hookRemove) remove(ctx context.Context, path string) (pull.Hook, error) 
 	defer unlock()
 	h, others, err := findHook(path, r.Name)
 	if err != nil {
-		return h, err
-	}
-	if err := r.checkPull(ctx, others); err != nil {
 		return h, err
 	}
 	if err := hookfile.Remove(path, h); err != nil {

@@ -3,9 +3,6 @@ package hookcmd
 import (
 	"context"
 	"errors"
-	"fmt"
-	"log/slog"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -15,10 +12,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/holdmail/holdmail/appliance/operator"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/hookfile"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/homecmd/settings"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed/installedtest"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
@@ -159,46 +154,6 @@ func TestCommandsAtTheSameTimeLoseNoChange(t *testing.T) {
 	if err != nil || len(hooks) != 5 || hooks[0].Line() != "a 1 deadline=3s if=a=b order=strict timeout=1m" {
 		t.Errorf("read %+v, %v; want a with four options, and four more hooks", hooks, err)
 	}
-}
-
-func TestAnOlderPullGetsNoOptionThatItLacks(t *testing.T) {
-	f := newHomeWithHooks(t, "")
-	folder, err := os.MkdirTemp("", "") // The path of t.TempDir is too long for a socket on macOS.
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(folder) })
-	f.hooks = filepath.Join(folder, "hooks")
-	socket, err := operator.ListenUnix(filepath.Join(filepath.Dir(f.hooks), settings.SocketName), "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	calls := http.NewServeMux()
-	calls.HandleFunc("POST /reload", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, `{"done":true}`) })
-	var g sync.WaitGroup
-	t.Cleanup(g.Wait)
-	g.Go(func() { operator.Serve(t.Context(), socket, calls, slog.New(slog.DiscardHandler)) })
-
-	wantRefused := func(text string, commands ...string) {
-		t.Helper()
-		f.write("hooks", text)
-		for _, args := range commands {
-			if err := f.run(strings.Fields(args)...); err == nil || !strings.Contains(err.Error(), "restart it") {
-				t.Errorf("%s: got %v, want the advice to restart pull", args, err)
-			}
-			f.wantFile(text)
-		}
-	}
-	wantRefused("a 1 verify=github\n", "new b --order latest", "set a --on push", "set a --if a=b", "set a --timeout 1m")
-	wantRefused("a 1 order=strict\nb 2\n", "new c", "set b --deadline 3s", "remove b")
-	f.mustRun("set", "a", "--unset", "order", "--to", "3000")
-	f.mustRun("remove", "b")
-	f.wantFile("a 1 to=http://127.0.0.1:3000\n")
-
-	calls.HandleFunc("POST /drop", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, `{} {"done":true}`) }) // as release 7
-	wantRefused("a 1\n", "new b --dir .", "set a --env A=1", "set a --match a=b", "set a --unless a=b", "set a --max-age 1m",
-		"set a --verify token", "secret a --verify token:X-Door")
-	f.mustRun("set", "a", "--if", "a=b")
 }
 
 // stderrOf returns what run writes to standard error.

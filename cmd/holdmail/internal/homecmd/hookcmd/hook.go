@@ -113,7 +113,7 @@ func (n hookNew) checkFits(ctx context.Context, path string, h pull.Hook) error 
 	if err := hookfile.CheckNewName(h, hooks); err != nil {
 		return err
 	}
-	return n.checkPull(ctx, append(hooks, h))
+	return nil
 }
 
 // add adds a hook with its secret. A person is asked for the secret after the URL is printed, because some senders show

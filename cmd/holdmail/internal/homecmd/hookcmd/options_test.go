@@ -1,7 +1,6 @@
 package hookcmd
 
 import (
-	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -9,11 +8,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
-	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 )
 
 // examples has a value for each option with a flag, as the hooks file has it.
@@ -66,31 +63,6 @@ func TestEachFlagSetsAndUnsetsItsOption(t *testing.T) {
 		f.wantFile(line + " " + name + "=" + value + "\n")
 		f.mustRun("set", "a", "--unset", name)
 		f.wantFile(line + "\n")
-	}
-}
-
-func TestThisPullReadsEachOption(t *testing.T) {
-	var h pull.Hook
-	for name, value := range examples(t) {
-		if err := h.Set(name, value); err != nil {
-			t.Fatal(err)
-		}
-	}
-	folder, err := os.MkdirTemp("", "") // The path of t.TempDir is too long for a socket on macOS.
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(folder) })
-	client := history.Client{Socket: filepath.Join(folder, "socket")}
-	server, err := history.Listen(client.Socket, &history.Log{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var g sync.WaitGroup
-	t.Cleanup(g.Wait)
-	g.Go(func() { server.Serve(t.Context(), slog.New(slog.DiscardHandler)) })
-	if got, err := client.HooksVersion(t.Context()); got != h.Version() || err != nil {
-		t.Errorf("it reads version %d, %v; want %d", got, err, h.Version())
 	}
 }
 
