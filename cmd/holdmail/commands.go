@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 
 	"github.com/alecthomas/kong"
 
@@ -75,6 +76,9 @@ func runnerOfAny(command *kong.Context) func(context.Context) error {
 	return func(ctx context.Context) error {
 		// kong binds a value by its concrete type. The nil pointer names the interface that the Run methods ask for.
 		command.BindTo(ctx, (*context.Context)(nil))
+		if atHome, ok := reflect.TypeAssert[interface{ SetVersion(cli.Version) }](command.Selected().Target.Addr()); ok {
+			atHome.SetVersion(cli.LinkedVersion(version))
+		}
 		return command.Run(cli.LinkedVersion(version), upgrade.Linked{Version: version, CommitTime: commitTime})
 	}
 }

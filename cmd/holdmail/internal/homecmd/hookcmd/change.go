@@ -60,6 +60,15 @@ func findHook(path, name string) (h pull.Hook, others []pull.Hook, err error) {
 	return hooks[i], slices.Concat(hooks[:i], hooks[i+1:]), nil
 }
 
+// checkPull returns an error if a pull of another version runs. If it could not read the new file, it would keep its
+// former hooks, and so hand over what a filter is meant to keep back.
+func (f changeFlags) checkPull(ctx context.Context) error {
+	if err := f.log().CheckPull(ctx); err != nil {
+		return cli.Interrupted(ctx, fmt.Errorf("nothing was changed: %w", err))
+	}
+	return nil
+}
+
 // reloadTimeout is how long a command waits for pull to register the hooks.
 const reloadTimeout = 20 * time.Second
 
@@ -169,11 +178,10 @@ func (s hookSet) plan(ctx context.Context, path string) (old, h pull.Hook, err e
 	if err := checkScripts(h, s.targetsOf(h)); err != nil {
 		return old, h, err
 	}
-	all := append(others, h)
-	if err := hookfile.CheckSecretNames(all); err != nil {
+	if err := hookfile.CheckSecretNames(append(others, h)); err != nil {
 		return old, h, fmt.Errorf("%s: %w", path, err)
 	}
-	return old, h, nil
+	return old, h, s.checkPull(ctx)
 }
 
 // newSecrets reads the secrets for a hook that gets a new sender or a file with secrets. It returns nil if they stay.
@@ -271,6 +279,9 @@ func (r hookRemove) remove(ctx context.Context, path string) (pull.Hook, error) 
 	defer unlock()
 	h, others, err := findHook(path, r.Name)
 	if err != nil {
+		return h, err
+	}
+	if err := r.checkPull(ctx); err != nil {
 		return h, err
 	}
 	if err := hookfile.Remove(path, h); err != nil {

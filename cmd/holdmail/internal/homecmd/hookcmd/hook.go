@@ -113,7 +113,7 @@ func (n hookNew) checkFits(ctx context.Context, path string, h pull.Hook) error 
 	if err := hookfile.CheckNewName(h, hooks); err != nil {
 		return err
 	}
-	return nil
+	return n.checkPull(ctx)
 }
 
 // add adds a hook with its secret. A person is asked for the secret after the URL is printed, because some senders show

@@ -78,6 +78,9 @@ func (s hookSecret) plan(ctx context.Context, path string) (old, h pull.Hook, er
 	if err := hookfile.CheckSecretNames(append(others, h)); err != nil {
 		return old, h, fmt.Errorf("%s: %w", path, err)
 	}
+	if err := s.checkPull(ctx); err != nil {
+		return old, h, err
+	}
 	h.Secrets = nil
 	if s.KeepOld && h.Verify == old.Verify {
 		if h.Secrets, err = hookfile.ReadSecrets(path, h); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -91,7 +92,16 @@ func (d Check) check(ctx context.Context) ([]doctor.Finding, error) {
 	h.Pull = withSearchPath(d.Settings, func() (*doctor.PullStatus, error) { return home.ReadStatus(h.Files.Status) })
 	h.Files.Settings, h.Files.Overridden = d.FileName(), d.overridden()
 	_, h.Pairing = pairing.Check(computer.KeyFile, d.Computer())
-	return slices.Concat(readDismissed(computer.State).Apply(doctor.Home(ctx, h)), accessHints(computer, target), bootHints()), nil
+	return slices.Concat(d.checkVersion(ctx, computer), readDismissed(computer.State).Apply(doctor.Home(ctx, h)), accessHints(computer, target), bootHints()), nil
+}
+
+// checkVersion reports a running pull of another version. The other checks report one that is stopped or stuck.
+func (d Check) checkVersion(ctx context.Context, computer home.Computer) []doctor.Finding {
+	other, differs := errors.AsType[deliverylog.OtherVersion](deliverylog.CompareVersions(ctx, d.Settings, computer.State))
+	if !differs {
+		return nil
+	}
+	return []doctor.Finding{{Text: other.Text(), Do: other.Remedy()}}
 }
 
 // withSearchPath adds the folders of the settings to the PATH in a status, which is the one that pull has inherited.

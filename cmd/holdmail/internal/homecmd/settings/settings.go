@@ -37,6 +37,7 @@ type Settings struct {
 	file    settingsFile // empty until the command line is parsed
 	loaded  bool         // file is read
 	lenient bool         // see KeepProblems
+	version cli.Version  // see SetVersion
 }
 
 // isOwn reports whether a variable stands for a flag of these commands. The one for alerts has the same name as at the relay.
