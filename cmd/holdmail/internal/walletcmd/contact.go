@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -67,7 +68,7 @@ func (a contactAdd) address() (did.ID, error) {
 	if !ok {
 		return cli.ParseDID(a.DID)
 	}
-	l, err := wallet.CorrespondentFlags{MailFlags: a.MailFlags, ContactsFlag: a.ContactsFlag}.ProvedLetter(wallet.Number(number))
+	l, err := wallet.CorrespondentFlags{MailFlags: a.MailFlags, ContactsFlag: a.ContactsFlag, Notify: notice.Print}.ProvedLetter(wallet.Number(number))
 	return l.From, err
 }
 
@@ -99,7 +100,7 @@ func (a contactAdd) report(before contacts.Book, c contacts.Contact) {
 func (a contactAdd) waitingFor(former did.ID) string {
 	var ids, commands []string
 	for _, flags := range slices.Compact([]wallet.MailFlags{a.MailFlags, {}}) {
-		outbox := sending.NewRetrier(wallet.CorrespondentFlags{MailFlags: flags})
+		outbox := sending.NewRetrier(wallet.CorrespondentFlags{MailFlags: flags, Notify: notice.Print})
 		found := slices.DeleteFunc(outbox.OpenLettersTo(former), func(id string) bool { return slices.Contains(ids, id) })
 		if len(found) > 0 {
 			ids = append(ids, found...)
@@ -131,7 +132,7 @@ func (l contactList) Run() error {
 		}
 	}
 	for _, c := range list {
-		l.RemindOfMove(c, cli.Warnings{})
+		l.RemindOfMove(c, notice.Print)
 	}
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -42,7 +43,7 @@ func (d Delete) Run(ctx context.Context) error {
 		return err
 	}
 	defer wallet.ShareMail(string(folder))()
-	owner, err := wallet.OpenAddress(d.Identity)
+	owner, err := wallet.OpenAddress(d.Identity, notice.Print)
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -23,7 +24,7 @@ func (d Deliver) Validate() error { return wallet.CheckAudience(d.Audience) }
 
 // Run prints the message ids from the other relay.
 func (d Deliver) Run(ctx context.Context) error {
-	sender, err := wallet.OpenIdentity(d.Identity)
+	sender, err := wallet.OpenIdentity(d.Identity, notice.Print)
 	if err != nil {
 		return err
 	}

@@ -71,18 +71,15 @@ func ShowTransfers(ctx context.Context) context.Context {
 	if !IsTerminal(os.Stderr) {
 		return ctx
 	}
-	ctx = context.WithValue(ctx, showsTransfers{}, true)
 	return client.WithProgress(ctx, func(upload bool, size int64) io.WriteCloser { return transfers.begin(os.Stderr, upload, size) })
 }
 
-type showsTransfers struct{}
-
 // Task is work on the files of a message, which has one line however many calls it takes.
-type Task struct{ shown *transfer } // nil without ShowTransfers
+type Task struct{ shown *transfer } // nil without a terminal
 
 // ShowTask begins a task for so many bytes. Its line begins with a word such as "sending". The caller must call End.
-func ShowTask(ctx context.Context, doing string, size int64) Task {
-	if ctx.Value(showsTransfers{}) == nil {
+func ShowTask(doing string, size int64) Task {
+	if !IsTerminal(os.Stderr) {
 		return Task{}
 	}
 	t := Task{transfers.begin(os.Stderr, true, size)}
@@ -96,17 +93,6 @@ func (t Task) Show(doing string, done int64) {
 		t.shown.doing.Store(&doing)
 		t.shown.moved.Store(done)
 	}
-}
-
-// Upload returns a context in which the upload of an envelope moves the task from one number of bytes to another.
-func (t Task) Upload(ctx context.Context, from, to int64) context.Context {
-	if t.shown == nil {
-		return ctx
-	}
-	t.Show("sending", from)
-	return client.WithProgress(ctx, func(_ bool, size int64) io.WriteCloser {
-		return &Counter{Tell: func(bytes int64) { t.shown.moved.Store(from + (to-from)*bytes/max(size, 1)) }}
-	})
 }
 
 // End removes the line.

@@ -1,15 +1,11 @@
 package cli
 
 import (
-	"io"
-	"net/http"
 	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/holdmail/holdmail/appliance/client"
 )
 
 // screen is a terminal that knows carriage returns and line feeds.
@@ -87,20 +83,9 @@ func TestATaskHasOneLineForAllItsEnvelopes(t *testing.T) {
 		task := Task{l.begin(&s, true, 3e6)}
 		task.Show("encrypting", 2e6)
 		s.wantAfter(t, 3*time.Second, "encrypting: 2 MB of 3 MB")
-		relay, _ := client.New("http://relay.example")
-		relay.HTTP.Transport = halfReader(func() { s.wantAfter(t, time.Second, "sending: 1.5 MB of 3 MB") })
-		relay.Post(task.Upload(t.Context(), 1e6, 2e6), make([]byte, 1000))
+		task.Show("sending", 1.5e6)
 		s.wantAfter(t, time.Second, "sending: 1.5 MB of 3 MB")
 		task.End()
 		s.wantAfter(t, 0, "")
 	})
-}
-
-// halfReader is a transport that takes half of a body, calls itself, and fails.
-type halfReader func()
-
-func (h halfReader) RoundTrip(r *http.Request) (*http.Response, error) {
-	io.CopyN(io.Discard, r.Body, r.ContentLength/2)
-	h()
-	return nil, io.ErrClosedPipe
 }

@@ -10,56 +10,37 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
 )
 
-// Warnings prints warnings and news on standard error. It escapes their text, which may come from the network. The zero
-// value only prints.
-type Warnings struct {
-	// Keep also gets each escaped text, unless it is nil. It must be safe for concurrent use.
-	Keep func(text string, isWarning bool)
-}
-
 // Warn prints a warning about a mistake that does not stop the command.
-func (w Warnings) Warn(format string, args ...any) {
+func Warn(format string, args ...any) { WarnEach([]string{WarningText(format, args...)}) }
+
+// WarningText is like fmt.Sprintf. It adds advice if the text ends with an error that a container's mount may have caused.
+func WarningText(format string, args ...any) string {
 	text := fmt.Sprintf(format, args...)
 	for _, arg := range args {
 		if err, ok := arg.(error); ok {
 			text += mountAdvice(text, err)
 		}
 	}
-	w.print(text, true)
+	return text
 }
 
-// Tell prints news that is no warning.
-func (w Warnings) Tell(format string, args ...any) { w.print(fmt.Sprintf(format, args...), false) }
+// Tell prints news that is no warning. It returns an error if that cannot be written.
+func Tell(format string, args ...any) error { return say("holdmail:", fmt.Sprintf(format, args...)) }
 
 // WarnEach prints each text as a warning. It returns an error if one cannot be written.
-func (w Warnings) WarnEach(texts []string) (err error) {
+func WarnEach(texts []string) (err error) {
 	for _, text := range texts {
-		err = cmp.Or(err, w.print(text, true))
+		err = cmp.Or(err, say("holdmail: warning:", text))
 	}
 	return err
 }
 
-func (w Warnings) print(text string, isWarning bool) error {
+// say prints a line on standard error. It escapes the text, which may come from the network.
+func say(prefix, text string) error {
 	defer HideTransfers()()
-	text = displayname.Text(text)
-	if w.Keep != nil {
-		w.Keep(text, isWarning)
-	}
-	if isWarning {
-		text = "warning: " + text
-	}
-	_, err := fmt.Fprintln(os.Stderr, "holdmail:", text)
+	_, err := fmt.Fprintln(os.Stderr, prefix, displayname.Text(text))
 	return err
 }
-
-// Warn is Warnings.Warn for a command without a page.
-func Warn(format string, args ...any) { Warnings{}.Warn(format, args...) }
-
-// Tell is Warnings.Tell for a command without a page.
-func Tell(format string, args ...any) { Warnings{}.Tell(format, args...) }
-
-// WarnEach is Warnings.WarnEach for a command without a page.
-func WarnEach(texts []string) error { return Warnings{}.WarnEach(texts) }
 
 // WarnIfReadable warns if other users can read a file that is meant for its owner alone, and reports whether it has
 // warned.
@@ -76,18 +57,27 @@ func WarnIfReadable(path string) bool {
 	return true
 }
 
-// warnedOfGroup has the paths that WarnOfGroup has named.
+// WarnOfGroup prints the GroupWarning of a path, if it has one.
+func WarnOfGroup(path string) {
+	if text := GroupWarning(path); text != "" {
+		Warn("%s", text)
+	}
+}
+
+// warnedOfGroup has the paths that GroupWarning has named.
 var warnedOfGroup sync.Map
 
-// WarnOfGroup warns once if a secret is used although its group has access, which durable.IsExposed allows in a container.
-func WarnOfGroup(path string) {
+// GroupWarning returns a warning if a secret is used although its group has access, which durable.IsExposed allows in a
+// container. It returns "" otherwise, and for a path that it has named before.
+func GroupWarning(path string) string {
 	file, err := os.Stat(path)
 	if err != nil || durable.Perm(file)&0o070 == 0 || durable.IsExposed(file) {
-		return
+		return ""
 	}
-	if _, warned := warnedOfGroup.LoadOrStore(path, true); !warned {
-		Warn("%s is open to a group of this container (mode %04o), as with fsGroup in Kubernetes: make sure that nobody else has that group", path, file.Mode().Perm())
+	if _, warned := warnedOfGroup.LoadOrStore(path, true); warned {
+		return ""
 	}
+	return fmt.Sprintf("%s is open to a group of this container (mode %04o), as with fsGroup in Kubernetes: make sure that nobody else has that group", path, file.Mode().Perm())
 }
 
 // WarnIfInMemory warns if a reboot loses what a command has written at a path. what names that, such as "the settings".

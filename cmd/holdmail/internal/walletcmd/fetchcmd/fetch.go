@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/pickup"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -99,7 +100,7 @@ func (l printedLines) Save(m client.Message) error {
 // pickups returns a Pickup for each relay of a list: the --relay flags, or else the identity's
 // list. With neither, or with a URL, it returns a Pickup for one relay and no list.
 func (f Fetch) pickups(ctx context.Context) (relays []string, pickups []pickup.Pickup, err error) {
-	owner, err := wallet.OpenIdentity(f.Identity)
+	owner, err := wallet.OpenIdentity(f.Identity, notice.Print)
 	if err != nil {
 		return nil, nil, err
 	}

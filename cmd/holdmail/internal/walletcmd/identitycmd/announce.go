@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 )
 
@@ -30,5 +32,6 @@ func (a identityAnnounce) Validate() error {
 // Run prints a line for each contact once their relay has the letter.
 func (a identityAnnounce) Run(ctx context.Context) error {
 	a.Identity = cmp.Or(a.Identity, a.File)
-	return sending.Announcement{Names: a.Names, All: a.All, From: a.From, DeliveryFlags: a.DeliveryFlags}.Send(ctx)
+	a.Notify = notice.Print
+	return sending.Announcement{Names: a.Names, All: a.All, From: a.From, DeliveryFlags: a.DeliveryFlags}.Send(cli.ShowTransfers(ctx))
 }

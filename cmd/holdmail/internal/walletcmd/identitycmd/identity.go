@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/owned"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -124,7 +125,7 @@ func (s identityShow) Validate() error {
 
 // Run prints one line, and perhaps its QR code.
 func (s identityShow) Run() error {
-	owner, err := wallet.OpenIdentity(s.File)
+	owner, err := wallet.OpenIdentity(s.File, notice.Print)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
@@ -37,6 +38,6 @@ func TestAWalletsPhraseGivesItsIdentityTheKeyThatWasMissing(t *testing.T) {
 	for _, key := range []string{strings.Repeat("1", 64), strings.Repeat("abandon ", 11) + "about"} {
 		wallettest.WantError(t, identityImport{DID: "did:cid:ann", Key: wallettest.WriteFile(t, "key", key), File: file}.Run(t.Context()), "")
 	}
-	_, err := wallet.OpenAddress(file)
+	_, err := wallet.OpenAddress(file, notice.Print)
 	wallettest.WantError(t, err, "")
 }

@@ -174,7 +174,7 @@ func writeContent(w io.Writer, a letter.Attachment) (err error) {
 func (s *server) abort(w http.ResponseWriter, what string, err error) {
 	_, onDisk := errors.AsType[*fs.PathError](err)
 	if onDisk || errors.Is(err, letter.ErrIncomplete) {
-		s.flags.Warnings.Warn("%s: %v", what, err)
+		s.flags.Notify.Warn("%s: %v", what, err)
 	}
 	_ = http.NewResponseController(w).Flush() // the page must tell this from a command that has ended
 	panic(http.ErrAbortHandler)

@@ -4,6 +4,9 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 )
 
 // A stranger's message can cause a warning, and a relay can choose a part of its text.
@@ -12,8 +15,8 @@ const (
 	maxNoticeLength = 10_000 // characters; a command in it may have several DIDs
 )
 
-// notice is a warning, or news that is no warning.
-type notice struct {
+// pageNotice is a warning, or news that is no warning.
+type pageNotice struct {
 	ID        int       `json:"id"`
 	Text      string    `json:"text"`
 	IsWarning bool      `json:"isWarning"`
@@ -24,19 +27,29 @@ type notice struct {
 // notices keeps each notice until the owner dismisses it, also across reloads of the page. It is safe for concurrent use.
 type notices struct {
 	mu     sync.Mutex // guards the rest
-	kept   []notice
+	kept   []pageNotice
 	lastID int
 }
 
-func (n *notices) add(text string, isWarning bool) { n.keep(notice{Text: text, IsWarning: isWarning}) }
+// take is the notice.Func of the page. It keeps warnings and news, and prints all but tasks. The page has its own rows for
+// the outbox and for progress.
+func (n *notices) take(next notice.Notice) error {
+	if next.Task != nil {
+		return nil
+	}
+	if next.Kind == notice.Warning || next.Kind == notice.News {
+		n.keep(pageNotice{Text: displayname.Text(next.Text), IsWarning: next.Kind == notice.Warning})
+	}
+	return notice.Print(next)
+}
 
 // keep keeps a notice, or renews the one with the same text. It never drops an older one.
-func (n *notices) keep(next notice) {
+func (n *notices) keep(next pageNotice) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	next.Text = shortened(next.Text, maxNoticeLength)
 	if len(n.kept) >= maxNotices && n.indexOf(next.Text) < 0 {
-		next = notice{Text: "further warnings are only in the terminal, until you dismiss some", IsWarning: true}
+		next = pageNotice{Text: "further warnings are only in the terminal, until you dismiss some", IsWarning: true}
 	}
 	next.Time = time.Now()
 	if i := n.indexOf(next.Text); i >= 0 {
@@ -49,17 +62,17 @@ func (n *notices) keep(next notice) {
 }
 
 func (n *notices) indexOf(text string) int {
-	return slices.IndexFunc(n.kept, func(k notice) bool { return k.Text == text })
+	return slices.IndexFunc(n.kept, func(k pageNotice) bool { return k.Text == text })
 }
 
 func (n *notices) dismiss(id int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.kept = slices.DeleteFunc(n.kept, func(k notice) bool { return k.ID == id })
+	n.kept = slices.DeleteFunc(n.kept, func(k pageNotice) bool { return k.ID == id })
 }
 
-func (n *notices) all() []notice {
+func (n *notices) all() []pageNotice {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return append([]notice{}, n.kept...)
+	return append([]pageNotice{}, n.kept...)
 }

@@ -249,11 +249,11 @@ func (o *owner) submit(token string, files io.Reader) (result outcome) {
 	return result
 }
 
-func (o *owner) awaitNotice(text string) notice {
+func (o *owner) awaitNotice(text string) pageNotice {
 	o.t.Helper()
-	var all []notice
+	var all []pageNotice
 	await(o.t, "the notice "+text, func() bool {
-		all = slices.DeleteFunc(o.state("").Notices, func(n notice) bool { return !strings.Contains(n.Text, text) })
+		all = slices.DeleteFunc(o.state("").Notices, func(n pageNotice) bool { return !strings.Contains(n.Text, text) })
 		return len(all) > 0
 	})
 	return all[0]

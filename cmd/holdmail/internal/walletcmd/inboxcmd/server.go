@@ -74,8 +74,8 @@ func newServer(ctx context.Context, f receiving.FetchFlags, version cli.Version)
 	html := document()
 	s = &server{flags: f, page: operator.NewPage(html, "holdmail inbox")}
 	s.command = command{Version: fmt.Sprintf("%s %x", version, sha256.Sum256([]byte(html))), Run: rand.Text()} // a build may have no version
-	s.backlogs = sending.NewBacklogs(f.CorrespondentFlags)
-	s.flags.Warnings.Keep = s.notices.add
+	s.flags.Notify = s.notices.take
+	s.backlogs = sending.NewBacklogs(s.flags.CorrespondentFlags)
 	s.fetches.requests = make(chan struct{}, 1)
 	if err := cli.Parse(&s.writer.LetterFlags, "--retry=0"); err != nil { // this reads the environment variables of send
 		return nil, err
@@ -151,14 +151,14 @@ func hold[Out any](s *server, w http.ResponseWriter, do func() (Out, error), sen
 // state is all that the page keeps up to date.
 type state struct {
 	list
-	Fetch         fetchStatus `json:"fetch"`
-	Notices       []notice    `json:"notices"`
-	Waiting       []backlog   `json:"waiting"`
-	Command       command     `json:"command"`
-	Offline       bool        `json:"offline"`
-	Link          string      `json:"link"`
-	MaxDraftBytes int         `json:"maxDraftBytes"`
-	ContactFlags  string      `json:"contactFlags"`
+	Fetch         fetchStatus  `json:"fetch"`
+	Notices       []pageNotice `json:"notices"`
+	Waiting       []backlog    `json:"waiting"`
+	Command       command      `json:"command"`
+	Offline       bool         `json:"offline"`
+	Link          string       `json:"link"`
+	MaxDraftBytes int          `json:"maxDraftBytes"`
+	ContactFlags  string       `json:"contactFlags"`
 }
 
 func (s *server) state(q listQuery) (state, error) {
@@ -185,7 +185,7 @@ func (s *server) fetchOnce() (ok bool) {
 // warnOf keeps an error, which may be nil, as a warning.
 func (s *server) warnOf(err error) {
 	if err != nil && s.ctx.Err() == nil {
-		s.flags.Warnings.Warn("%v", err)
+		s.flags.Notify.Warn("%v", err)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
 
@@ -37,7 +38,7 @@ func (e policyExplain) Validate() error {
 // Run prints the rule that applies, why the others do not, and the limits.
 func (e policyExplain) Run(ctx context.Context) error {
 	name, persona, _ := strings.Cut(e.To, "@")
-	owner, err := wallet.OpenIdentity(e.Identity)
+	owner, err := wallet.OpenIdentity(e.Identity, notice.Print)
 	if err != nil && (name == "" || !errors.Is(err, fs.ErrNotExist)) {
 		return err // public policies can be read without an identity
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -72,7 +73,7 @@ type account struct {
 
 // open returns the account that the flags describe.
 func (f policyFlags) open(ctx context.Context) (a account, err error) {
-	if a.owner, err = wallet.OpenIdentity(f.Identity); err != nil {
+	if a.owner, err = wallet.OpenIdentity(f.Identity, notice.Print); err != nil {
 		return a, err
 	}
 	if f.Persona != "" {

@@ -18,7 +18,8 @@ import (
 
 // printer is the receiving.Screen that writes letters to standard output.
 type printer struct {
-	asJSON bool
+	asJSON           bool
+	warnedOfReadable bool // the user was warned of an attachment that other users can read
 
 	// isSearch means that a person pipes earlier mail into a program such as grep, which may drop the new messages.
 	isSearch bool
@@ -67,6 +68,11 @@ func (p *printer) ShowOwn(c letter.Copy) error { return p.print(c) }
 
 // Show prints a letter, and notes a new one for Finish.
 func (p *printer) Show(l letter.Letter) error {
+	for _, a := range l.Attachments {
+		if a.Path != "" && !p.warnedOfReadable {
+			p.warnedOfReadable = cli.WarnIfReadable(a.Path)
+		}
+	}
 	err := p.print(l)
 	if err == nil && l.New && p.isSearch {
 		p.piped = append(p.piped, l.Number)

@@ -5,9 +5,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
+
+func TestReadWarnsOnceOfAttachmentsThatOthersCanRead(t *testing.T) {
+	photo := wallettest.WriteFile(t, "photo.jpg", "")
+	must(t, os.Chmod(photo, 0o644)) // A disk without permissions gives each file such a mode.
+	l := letter.Letter{Attachments: []letter.Attachment{{Path: photo}, {Path: photo}}}
+	_, said := wallettest.Printed(t, func() error { return Read{}.newPrinter().Show(l) })
+	wallettest.WantSaid(t, said, "photo.jpg is readable by other users")
+}
 
 func TestASearchNamesTheNewMessagesThatItPipes(t *testing.T) {
 	for arguments, want := range map[string]int{"--all": 1, "--last 1": 1, "ben --all": 1, "": 0, "--all --json": 0} {

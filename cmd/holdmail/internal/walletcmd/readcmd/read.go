@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/receiving"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
@@ -69,6 +70,7 @@ func (r Read) Validate() error {
 func (r Read) Run(ctx context.Context) error {
 	debug.SetGCPercent(wallet.FrugalGC)
 	ctx = cli.ShowTransfers(ctx)
+	r.Notify = notice.Print
 	reading := r.reading()
 	p := sending.NewRetrier(r.CorrespondentFlags)
 	p.Attended = wallet.IsTerminal(os.Stderr)

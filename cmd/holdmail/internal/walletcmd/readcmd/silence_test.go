@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
@@ -32,6 +33,7 @@ func TestTheOutboxDoesNotWaitForTheRelayThatAFetchHasFoundSilent(t *testing.T) {
 	to := contacts.Contact{DID: did.PeerAddress(r.AgreementKey().PublicKey(), []byte(r.party.Signing[0].Key.Point), relays...)}
 	var writer sending.Writer
 	writer.CorrespondentFlags = read.CorrespondentFlags
+	writer.Notify = notice.Print
 	alarm := func() (sending.Draft, error) { return sending.Draft{Text: "alarm"}, nil }
 	_, said := wallettest.Printed(t, func() error {
 		wallettest.WantTemporary(t, writer.Send(t.Context(), to, alarm), true)

@@ -50,7 +50,7 @@ func newKnownFiles() *knownFiles { return &knownFiles{losses: new(sync.Map)} }
 // newAccount returns the account of an owner whose identity file the flags name.
 func newAccount(f FetchFlags, owner *identity.Identity, folder inbox.Inbox) account {
 	a := account{Network: wallet.NetworkOf(owner, f.Socks), flags: f, owner: owner, inbox: folder, relays: f.Relay}
-	a.Warnings = f.Warnings
+	a.Notify = f.Notify
 	a.file, _ = wallet.IdentityFile(f.Identity) // it has been opened
 	if len(a.relays) == 0 {
 		a.relays = wallet.RelaysOf(owner)

@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
@@ -40,7 +41,7 @@ func TestAReadSavesNothingAfterItsIdentityIsReplaced(t *testing.T) {
 }
 
 func TestFollowRepeatsAWarningOnlyAfterItsCauseHasEnded(t *testing.T) {
-	var w warnings
+	w := warnings{notify: notice.Print}
 	closed := []string{"closed"}
 	for i, step := range []struct {
 		texts []string

@@ -87,7 +87,7 @@ func (r Reading) showConversation(ctx context.Context, owner *identity.Identity,
 		return cli.Temporary(err)
 	}
 	if err == nil && v.shown == 0 && v.copies == 0 && !r.JSON {
-		cli.Tell("no messages from or to %s", p)
+		r.Notify.Tell("no messages from or to %s", p)
 	}
 	return v.withUnsaved(cmp.Or(err, unfetched))
 }
@@ -279,11 +279,11 @@ func (v *conversation) listEarlier() error {
 	return nil
 }
 
-// warnOnce prints an error during --follow, which does not return it.
+// warnOnce warns of an error during --follow, which does not return it.
 func (v *conversation) warnOnce(err error) {
 	if v.read.Follow && !v.noted[err.Error()] {
 		v.noted[err.Error()] = true
-		cli.Warn("%v", err)
+		v.flags.Notify.Warn("%v", err)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io/fs"
 
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
@@ -22,13 +21,12 @@ type display struct {
 	unopened paths.Cache[[]inbox.Unopened]
 	remarks  []string // These wait for tell.
 
-	asker            *asker        // the asker of the last pass
-	earlier          []inbox.Entry // the earlier entries that the flags ask for, until they are printed
-	sequence         *sequence     // nil without --after
-	warnedOfReadable bool          // the user was warned of an attachment that other users can read
-	listFailed       bool          // the unopened messages cannot be listed, which the user was told
-	advised          bool          // the user was told which flags the numbers need
-	shown            int
+	asker      *asker        // the asker of the last pass
+	earlier    []inbox.Entry // the earlier entries that the flags ask for, until they are printed
+	sequence   *sequence     // nil without --after
+	listFailed bool          // the unopened messages cannot be listed, which the user was told
+	advised    bool          // the user was told which flags the numbers need
+	shown      int
 }
 
 // newDisplay returns the display of a read. The caller must call finish.
@@ -42,20 +40,20 @@ func (r Reading) newDisplay(ctx context.Context, c collector, screen Screen, ear
 	return d
 }
 
-// tell prints the notices that are ready. They follow the mail, which would push them off the screen.
+// tell gives the notices that are ready. They follow the mail, which would push them off the screen.
 func (d *display) tell() {
 	for _, remark := range d.remarks {
-		d.flags.Warnings.Tell("%s", remark)
+		d.flags.Notify.Tell("%s", remark)
 	}
 	d.remarks, d.lastHeard = nil, ""
 	if flags := d.flags.folderFlags(); flags != "" && d.shown > 0 && !d.advised {
 		d.advised = true
-		d.flags.Warnings.Tell("these numbers belong to this mail folder: to use one with read, reply or contact add, also give%s", flags)
+		d.flags.Notify.Tell("these numbers belong to this mail folder: to use one with read, reply or contact add, also give%s", flags)
 	}
 	d.rotations.tell(d.opener.Contacts)
 }
 
-// finish prints the remaining notices, once their lookups have ended.
+// finish gives the remaining notices, once their lookups have ended.
 func (d *display) finish(ctx context.Context) {
 	d.screen.Finish()
 	d.tell()
@@ -87,7 +85,7 @@ func (d *display) readOnce(ctx context.Context, c collector) error {
 		err = retries.finish(ctx, func() error { return c.withInbox(func() error { return retries.show(ctx) }) })
 	}
 	if err == nil {
-		warnOfUnopened(append(retries.failed, d.failed...))
+		d.warnOfUnopened(append(retries.failed, d.failed...))
 	}
 	return cmp.Or(err, unfetched)
 }
@@ -189,9 +187,6 @@ func (d *display) hasLookups() bool {
 
 // print prints a letter, and then ends its marking.
 func (d *display) print(k marking) error {
-	for _, a := range k.Attachments {
-		d.warnedOfReadable = d.warnedOfReadable || a.Path != "" && cli.WarnIfReadable(a.Path)
-	}
 	d.shown++
 	if err := d.screen.Show(k.Letter); err != nil {
 		return err

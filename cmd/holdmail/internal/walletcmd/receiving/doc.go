@@ -2,7 +2,7 @@
 // It also chooses and orders the letters of a conversation, and tells of the new addresses that letters announce. [Reading]
 // does all that for a command, and [Mailbox] has the steps for a page.
 //
-// It words its own warnings, but draws no letter, and sends none.
+// It prints nothing, and sends no letter. The front gets each warning through the Notify of its flags.
 //
 // # From a relay to the folder
 //
@@ -18,7 +18,7 @@
 //	losses.go        adviser: mail that has expired or was refused
 //	origins.go       adviser: whether lost mail may have come from the policy at another relay
 //	archive.go       adviser: mail that an archive lacks
-//	watch.go         adviser: repeats its questions during --follow, and prints each notice once
+//	watch.go         adviser: repeats its questions during --follow, and gives each notice once
 //	parts.go         gatherer: brings loose parts to their letters, and bounds the rest
 //
 // # From the folder to the owner

@@ -123,7 +123,7 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 		errs[i] = c.inbox.WithLooseParts(errs[i]) // gather may have removed some
 	}
 	adviser.losses.warn()
-	c.Warnings.WarnEach(append(adviser.noticesOf(found...), adviser.savedForOld()...))
+	c.Notify.WarnEach(append(adviser.noticesOf(found...), adviser.savedForOld()...))
 	switch {
 	case err != nil || ctx.Err() != nil:
 		return cmp.Or(context.Cause(ctx), err)
@@ -165,7 +165,7 @@ func (c collector) collectOffline(ctx context.Context) { c.gatherer.gather(ctx, 
 // warnOfEmptyArchive warns if the successful fetches of --archive have found nothing.
 func (c collector) warnOfEmptyArchive() {
 	if c.flags.Archive && c.cursors.isEmpty() {
-		c.Warnings.Warn("the archive is empty: it has copies only of mail that arrives after \"holdmail policy archive\"")
+		c.Notify.Warn("the archive is empty: it has copies only of mail that arrives after \"holdmail policy archive\"")
 	}
 }
 
@@ -187,7 +187,7 @@ func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox
 		c.cursors.put(mailbox, cursor{s.after, from.since})
 	}
 	if s.forWallet > 0 {
-		c.Warnings.Tell("new messages that stay at the relay for your wallet: %d", s.forWallet)
+		c.Notify.Tell("new messages that stay at the relay for your wallet: %d", s.forWallet)
 	}
 	if _, onDisk := errors.AsType[*fs.PathError](err); onDisk {
 		return fmt.Errorf("mail stays at the relay, because it cannot be saved: %w", err)

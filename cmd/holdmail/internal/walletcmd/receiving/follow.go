@@ -33,7 +33,7 @@ const (
 // isDue after each fetch, and every fileInterval for lookups that have ended and for mail that another command has saved.
 // It calls show if the answer is true.
 func (c collector) follow(ctx context.Context, isDue func() bool, show func() error) (err error) {
-	var w warnings
+	w := warnings{notify: c.Notify}
 	w.update("saved", adviser{account: c.account}.savedForOld(), true)
 	for err == nil && ctx.Err() == nil {
 		relays := c.relays
@@ -155,13 +155,13 @@ func (c collector) watch(ctx context.Context, address string, fetched func(began
 		}
 		hasNoRoom := errors.Is(err, errNoRoom)
 		if hasNoRoom && !hadNoRoom {
-			cli.Warn("%v", err)
+			c.Notify.Warn("%v", err)
 		}
 		hadNoRoom = hasNoRoom
 		if hasNoRoom || errors.Is(err, client.ErrTooMany) {
 			err = nil
 		}
-		report(relayName(address), before, err)
+		c.report(relayName(address), before, err)
 		if err == nil && (store.Used() || before != nil) || time.Since(start) > maxPause {
 			pause = minPause
 		}
@@ -184,12 +184,12 @@ func retryAfter(err error) time.Duration {
 }
 
 // report says when a relay begins to fail, when it fails for another lasting reason, and when it works again.
-func report(relay string, before, err error) {
+func (c collector) report(relay string, before, err error) {
 	switch {
 	case err == nil && before != nil:
-		cli.Tell("fetching from %s works again", relay)
+		c.Notify.Tell("fetching from %s works again", relay)
 	case err != nil && (before == nil || !cli.IsTemporary(err) && before.Error() != err.Error()):
-		cli.Warn("fetching from %s failed, retrying: %v", relay, err)
+		c.Notify.Warn("fetching from %s failed, retrying: %v", relay, err)
 	}
 }
 
@@ -209,6 +209,6 @@ func (c collector) reload(w *warnings) (_ collector, changed bool, err error) {
 	}
 	c.owner = saved
 	c.relays = relays
-	cli.Tell("the list of relays has changed; fetching from %s", displayname.Line(relayName(strings.Join(relays, ", "))))
+	c.Notify.Tell("the list of relays has changed; fetching from %s", displayname.Line(relayName(strings.Join(relays, ", "))))
 	return c, true, nil
 }

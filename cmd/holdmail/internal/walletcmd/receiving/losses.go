@@ -21,7 +21,7 @@ type lossQueue struct {
 	warnings []func()
 }
 
-// add keeps a warning. A nil queue prints it at once.
+// add keeps a warning. A nil queue gives it at once.
 func (q *lossQueue) add(warn func()) {
 	if q == nil {
 		warn()
@@ -32,7 +32,7 @@ func (q *lossQueue) add(warn func()) {
 	q.warnings = append(q.warnings, warn)
 }
 
-// warn prints the warnings. All calls of add must have returned.
+// warn gives the warnings. All calls of add must have returned.
 func (q *lossQueue) warn() {
 	for _, warn := range q.warnings {
 		warn()
@@ -49,7 +49,7 @@ func (a adviser) withLosses(relay *client.Client, address string) *client.Client
 	})
 }
 
-// warnOfNewLosses prints the losses at a relay that no read has printed. It saves them once they are written, so a failure
+// warnOfNewLosses warns of the losses at a relay that no read has reported. It saves them once the front has them, so a failure
 // repeats a warning and never drops one. With ofArchive, the refusals are the copies that the archive has skipped.
 func (a adviser) warnOfNewLosses(address string, counted status.Losses, ofArchive bool) {
 	mailbox := string(a.owner.DID()) + " " + strings.TrimSuffix(strings.TrimRight(address, "/"), "/didcomm")
@@ -77,7 +77,7 @@ func (k *knownFiles) keepLosses(mailbox string, counted status.Losses) {
 	}
 }
 
-// reportLosses prints and saves the new losses of a mailbox, and reports whether both have worked.
+// reportLosses warns of and saves the new losses of a mailbox, and reports whether both have worked.
 func (a adviser) reportLosses(address, mailbox string, counted status.Losses, ofArchive bool) bool {
 	var origin wallet.Origin
 	if !ofArchive && hasNewLosses(a.inbox.ShownLosses(mailbox), counted) {
@@ -96,13 +96,13 @@ func (a adviser) reportLosses(address, mailbox string, counted status.Losses, of
 	if ofArchive {
 		texts = wallet.SkippedTexts(place, address, a.ownerFlags(), refused)
 	}
-	unwritten := a.Warnings.WarnEach(texts)
+	unwritten := a.Notify.WarnEach(texts)
 	if unwritten != nil || shown == before { // both have their times in UTC
 		return unwritten == nil
 	}
 	err := a.withInboxFolder(func() error { return a.inbox.KeepShownLosses(mailbox, shown) })
 	if err != nil {
-		a.Warnings.Warn("losses may be reported again, because they cannot be saved: %v", err)
+		a.Notify.Warn("losses may be reported again, because they cannot be saved: %v", err)
 	}
 	return err == nil
 }

@@ -8,13 +8,16 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
 func accountOf(t *testing.T, relays ...string) account {
 	owner, _ := wallettest.SavedIdentity(t, "")
-	return account{flags: FetchFlags{MaxAnswer: 1 << 20}, owner: owner, inbox: inbox.Inbox(t.TempDir()), relays: relays}
+	a := account{flags: FetchFlags{MaxAnswer: 1 << 20}, owner: owner, inbox: inbox.Inbox(t.TempDir()), relays: relays}
+	a.Notify, a.flags.Notify = notice.Print, notice.Print
+	return a
 }
 
 func adviserOf(t *testing.T, relays ...string) adviser {

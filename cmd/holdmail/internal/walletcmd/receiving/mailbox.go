@@ -29,7 +29,7 @@ type Mailbox struct {
 
 // OpenMailbox returns the Mailbox of the identity that the flags name. The caller must call Close.
 func OpenMailbox(ctx context.Context, f FetchFlags) (*Mailbox, error) {
-	owner, err := wallet.OpenAddress(f.Identity)
+	owner, err := wallet.OpenAddress(f.Identity, f.Notify)
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +124,7 @@ func (m *Mailbox) ReloadContacts() contacts.Book {
 	defer m.mu.Unlock()
 	book, err := m.c.flags.ReadBook()
 	if err != nil && err.Error() != m.bookError {
-		m.c.Warnings.Warn("%s: %v", missingText(book), err)
+		m.c.Notify.Warn("%s: %v", missingText(book), err)
 	}
 	m.opener.Contacts, m.bookError = book, fmt.Sprint(err)
 	return book

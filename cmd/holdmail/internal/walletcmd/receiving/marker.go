@@ -41,7 +41,7 @@ func newMarker(ctx context.Context, a account, parties finder) *marker {
 	m.announcements = sent.AnnouncementsOf(a.owner.DID(), string(a.inbox))
 	var err error
 	if m.opener.Contacts, err = f.ReadBook(); err != nil {
-		f.Warnings.Warn("%s: %v", missingText(m.opener.Contacts), err)
+		f.Notify.Warn("%s: %v", missingText(m.opener.Contacts), err)
 	}
 	return m
 }
@@ -82,7 +82,7 @@ func (m *marker) begin(e inbox.Entry, l letter.Letter) marking {
 // end records that a letter was shown.
 func (m *marker) end(k marking) {
 	if k.formerOwner != "" {
-		m.flags.Warnings.Warn("message %d is from a former address of %s, and was first read after you changed that contact: somebody else may have its key", k.Number, k.formerOwner)
+		m.flags.Notify.Warn("message %d is from a former address of %s, and was first read after you changed that contact: somebody else may have its key", k.Number, k.formerOwner)
 	}
 	m.learn(k.Letter, k.formerOwner != "")
 	if !k.unmarks {
@@ -104,7 +104,7 @@ func missingText(b contacts.Book) string {
 // remindOfMove warns of a contact's open announcement, unless this read has a notice of it.
 func (m *marker) remindOfMove(c contacts.Contact) {
 	if m.rotations.counts[topic{c.Name, announced}] == 0 {
-		m.flags.RemindOfMove(c, m.flags.Warnings)
+		m.flags.RemindOfMove(c, m.flags.Notify)
 	}
 }
 
@@ -115,7 +115,7 @@ func (m *marker) mark(e inbox.Entry, l letter.Letter) {
 	}
 	sender := did.ID(l.Claimed)
 	if err := m.inbox.MarkUnopened(e, sender); err != nil {
-		m.flags.Warnings.Warn("message %d is not tried again, because that cannot be saved: %v; %s", e.Number, err, tryByHand(e.Number, sender))
+		m.flags.Notify.Warn("message %d is not tried again, because that cannot be saved: %v; %s", e.Number, err, tryByHand(e.Number, sender))
 		return
 	}
 	m.failed = append(m.failed, failure{inbox.Unopened{Entry: e, Sender: sender, Since: time.Now()}, l.Cause})
@@ -158,7 +158,7 @@ func (m *marker) noteUnsaved(e inbox.Entry, err error) {
 	m.staysNew = ""
 	if e.IsNew() && errors.Is(err, letter.ErrUnmarked) {
 		m.staysNew = e.ID
-		m.flags.Warnings.Warn("a message stays new: %v", err)
+		m.flags.Notify.Warn("a message stays new: %v", err)
 		m.unsaved = cmp.Or(m.unsaved, errors.New("a message is not shown, because its files cannot be saved"))
 	} else if err != nil {
 		m.unsaved = cmp.Or(m.unsaved, fmt.Errorf("part of message %d was not saved; run \"holdmail read %[1]d\" to retry: %w", e.Number, err))
@@ -179,7 +179,7 @@ func (m *marker) learn(l letter.Letter, afterChange bool) {
 	for _, id := range ids {
 		if err := m.announcements.Heard(id); err != nil && !m.warnedOfAnnouncements {
 			m.warnedOfAnnouncements = true
-			m.flags.Warnings.Warn("your messages go on announcing your address to a contact who has answered, because the record of that answer cannot be saved: %v", err)
+			m.flags.Notify.Warn("your messages go on announcing your address to a contact who has answered, because the record of that answer cannot be saved: %v", err)
 		}
 	}
 }
@@ -197,7 +197,7 @@ func (m *marker) formerOwner(e inbox.Entry, l letter.Letter) (contacts.Contact, 
 		return c, ok && l.Proved && m.inbox.Has(e, inbox.Former)
 	}
 	if err := m.inbox.Mark(e, inbox.Former); err != nil {
-		m.flags.Warnings.Warn("a later read cannot tell that message %d was first read after the change of %s: %v", e.Number, c.Name, err)
+		m.flags.Notify.Warn("a later read cannot tell that message %d was first read after the change of %s: %v", e.Number, c.Name, err)
 	}
 	return c, l.Proved
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
@@ -245,7 +246,7 @@ func (h *history) readWith(flag string, f fault) {
 
 func (h *history) flags() FetchFlags {
 	f := FetchFlags{MaxAnswer: 1 << 20}
-	f.Identity, f.Contacts = h.reader.file, h.reader.contacts
+	f.Identity, f.Contacts, f.Notify = h.reader.file, h.reader.contacts, notice.Print
 	return f
 }
 

@@ -97,7 +97,9 @@ func (a adviser) notices(ctx context.Context, address string) (_ findings, sure 
 		notices = a.archiveNotices(ctx, address, decider, isKnown && errPersona == nil && !isArchived)
 	}
 	if transport.IsUnlisted(err) {
-		advice := transport.NewNetwork("").AllowAdvice(ctx, address, string(a.owner.DID()))
+		network := transport.NewNetwork("")
+		network.Notify = a.Notify
+		advice := network.AllowAdvice(ctx, address, string(a.owner.DID()))
 		if wallet.IsAside(a.file) {
 			advice = "leave it so if the key of this old address may be stolen. Otherwise " + advice
 		}
@@ -314,7 +316,7 @@ func (a adviser) hasMail(ctx context.Context, address string, old wallet.OldIden
 	theirs := wallet.RelaysOf(old.Identity)
 	relay.NamedOnly = address != "" && !cli.IsThisMachine(cli.HostOf(address)) && (len(theirs) != 1 || !wallet.IsListed(theirs, address))
 	ofOld := adviser{account: account{owner: old.Identity, inbox: inbox.Inbox(wallet.MailOf(old.File)), file: old.File}, isOld: true, losses: a.losses}
-	ofOld.Warnings = a.Warnings
+	ofOld.Notify = a.Notify
 	if a.known != nil {
 		ofOld.known = &knownFiles{losses: a.known.losses}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/policy/simple"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/porttest"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
@@ -51,7 +52,7 @@ func TestReadPrintsOneCommandForTheUnreadPlacesOfAllRelays(t *testing.T) {
 func TestFollowEndsWithOneCommandForTheUnreadPlacesOfAllRelays(t *testing.T) {
 	const a, b, x, y = "https://a.example", "https://b.example", "https://x.example", "https://y.example"
 	c, unread := adviserOf(t, a, b), unreadPlaces{found: make([]findings, 2)}
-	var w warnings
+	w := warnings{notify: notice.Print}
 	_, said := wallettest.Printed(t, func() error {
 		unread.warn(c, &w, 1, findings{address: b, unread: []string{x, y}}, true)
 		unread.warn(c, &w, 0, findings{address: a, unread: []string{x}}, true)

@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/policy/simple"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
@@ -105,10 +106,11 @@ func TestALossGetsANoteOnlyIfAnotherRelayShowsItsPolicy(t *testing.T) {
 func untilRefusals(t *testing.T, c collector, command string) string {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	c.Warnings.Keep = func(text string, _ bool) {
-		if strings.Contains(text, "were refused") {
+	c.Notify = func(n notice.Notice) error {
+		if strings.Contains(n.Text, "were refused") {
 			stop()
 		}
+		return notice.Print(n)
 	}
 	show := func() error { return nil }
 	_, said := wallettest.Printed(t, func() error {

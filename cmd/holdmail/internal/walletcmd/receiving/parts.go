@@ -50,7 +50,7 @@ func (g *gatherer) gather(ctx context.Context, drained time.Time) {
 	}
 	err := g.withInbox(func() error { return g.sortLoose(ctx, drained) })
 	if err != nil && !g.hasWarned && ctx.Err() == nil && !errors.Is(err, errReplaced) {
-		g.Warnings.Warn("the parts of files in %s stay as they are: %v", g.inbox.PartsFolder(), err)
+		g.Notify.Warn("the parts of files in %s stay as they are: %v", g.inbox.PartsFolder(), err)
 	}
 	if g.hasWarned = err != nil; g.hasWarned {
 		g.files.Reset()
@@ -121,7 +121,7 @@ func (g *gatherer) makeRoom(ctx context.Context, loose inbox.LooseParts, atRelay
 		return len(removed) > 0
 	}
 	if g.dropped.IsZero() {
-		g.Warnings.Tell("%s has no room for more parts of files, so they wait at the relay for their message", g.inbox.PartsFolder())
+		g.Notify.Tell("%s has no room for more parts of files, so they wait at the relay for their message", g.inbox.PartsFolder())
 	}
 	g.dropped = time.Now()
 	return true
@@ -263,7 +263,7 @@ func surplus(loose inbox.LooseParts, atRelay map[string]bool, room int64) (parts
 func (g *gatherer) removeOld(parts inbox.LooseParts) (removed inbox.LooseParts, err error) {
 	removed, err = g.inbox.RemoveLoose(parts)
 	if awaited := g.inbox.Awaited(removed); len(awaited) > 0 {
-		g.Warnings.Warn("removed %s of parts of files from %s, because their message has not come in a week", awaited.Size(), g.inbox.PartsFolder())
+		g.Notify.Warn("removed %s of parts of files from %s, because their message has not come in a week", awaited.Size(), g.inbox.PartsFolder())
 	}
 	return removed, err
 }
@@ -277,7 +277,7 @@ func (g *gatherer) tellOfLoose(loose inbox.LooseParts) {
 	}
 	if bytes > reported {
 		g.hasTold = true
-		g.Warnings.Tell("%s, and are kept for a week", g.inbox.Describe(loose))
+		g.Notify.Tell("%s, and are kept for a week", g.inbox.Describe(loose))
 	}
 	g.inbox.KeepReportedBytes(bytes)
 }

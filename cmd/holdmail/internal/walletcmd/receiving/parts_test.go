@@ -19,6 +19,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
@@ -412,10 +413,11 @@ func TestFollowRemovesOldParts(t *testing.T) {
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	defer stop()
 	follow := r.command(t, "--follow")
-	follow.Warnings.Keep = func(text string, _ bool) {
-		if strings.Contains(text, "removed 1 MB") {
+	follow.Notify = func(n notice.Notice) error {
+		if strings.Contains(n.Text, "removed 1 MB") {
 			stop()
 		}
+		return notice.Print(n)
 	}
 	wallettest.Printed(t, func() error { return follow.print(ctx) })
 	r.wantNames(t, "parts/*", 0)

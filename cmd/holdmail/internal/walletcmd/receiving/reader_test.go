@@ -19,6 +19,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
@@ -134,7 +135,7 @@ func (r *reader) command(t *testing.T, arguments string) Reading {
 	must(t, err)
 	read := Reading{FetchFlags: parsed.FetchFlags, All: parsed.All, Last: parsed.Last, After: parsed.After, Follow: parsed.Follow,
 		JSON: parsed.JSON, Attachments: parsed.Attachments}
-	read.Identity, read.Contacts = r.file, r.contacts
+	read.Identity, read.Contacts, read.Notify = r.file, r.contacts, notice.Print
 	for _, argument := range parsed.Which {
 		if number, ok := wallet.ParseNumber(argument); ok {
 			read.Numbers = append(read.Numbers, number)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -68,7 +68,7 @@ func (f FetchFlags) Validate() error {
 
 // Show shows the earlier messages that the Reading asks for, and then fetches and shows the new ones.
 func (r Reading) Show(ctx context.Context, screen Screen) error {
-	owner, err := wallet.OpenAddress(r.Identity)
+	owner, err := wallet.OpenAddress(r.Identity, r.Notify)
 	if err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (r Reading) Show(ctx context.Context, screen Screen) error {
 	switch {
 	case len(r.Numbers) > 0: // the user has asked only for these messages
 		err = d.showNumbers(ctx)
-		warnOfUnopened(d.failed)
+		d.warnOfUnopened(d.failed)
 	case r.Follow:
 		f := follower{display: d}
 		defer f.close()
@@ -111,7 +111,7 @@ func (r Reading) Show(ctx context.Context, screen Screen) error {
 		return cli.Temporary(err)
 	}
 	if err == nil && d.shown == 0 && !r.JSON {
-		fmt.Fprintln(os.Stderr, nothingNew(folder))
+		r.Notify.Give(notice.NothingNew, "%s", nothingNew(folder))
 	}
 	if err == nil {
 		c.warnOfEmptyArchive()

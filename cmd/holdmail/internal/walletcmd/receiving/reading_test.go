@@ -155,3 +155,5 @@ func TestRoundTripsOfARead(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyTheFrontPrints(t *testing.T) { wallettest.WantNoPrinting(t) }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
@@ -47,7 +46,7 @@ type round struct {
 func (d *display) startRound(ctx context.Context) *round {
 	letters, err := d.unopened.Get(d.inbox.Unopened, d.inbox.Folders()...)
 	if err != nil && !d.listFailed {
-		cli.Warn("messages that have not opened cannot be tried again: %v", err)
+		d.flags.Notify.Warn("messages that have not opened cannot be tried again: %v", err)
 	}
 	d.listFailed = err != nil
 	r := &round{display: d, senders: newLookups(ctx, d.senders.finder, maxRoundFailures), started: time.Now(), letters: slices.Clone(letters)}
@@ -103,7 +102,7 @@ func (r *round) show(ctx context.Context) error {
 		case r.keeps(u, l.Cause):
 			return inbox.ErrLater
 		case l.Cause != nil:
-			return cli.WarnEach([]string{fmt.Sprintf("message %d is not tried again: %s", u.Number, whyGivenUp(u, l.Cause))})
+			return r.display.flags.Notify.WarnEach([]string{fmt.Sprintf("message %d is not tried again: %s", u.Number, whyGivenUp(u, l.Cause))})
 		}
 		r.display.cursors.expire(time.Now())
 		k := r.display.begin(u.Entry, l)
@@ -201,7 +200,7 @@ func (f *follower) show(ctx context.Context) error {
 		f.cursors.expire(time.Now())
 	}
 	if len(f.failed) > 0 {
-		warnOfUnopened(f.failed)
+		f.warnOfUnopened(f.failed)
 		f.failed, f.next = nil, time.Time{}
 		return err // the next call tries them again
 	}
@@ -224,7 +223,7 @@ func (f *follower) retry(ctx context.Context) error {
 	err := f.round.show(ctx)
 	if len(f.round.letters) == 0 {
 		if !f.began {
-			warnOfUnopened(f.round.failed)
+			f.warnOfUnopened(f.round.failed)
 		}
 		f.hasUnopened = len(f.round.failed) > 0 || f.listFailed
 		f.began, f.next = true, time.Now().Add(pauseAfter(f.round.failed))
@@ -242,7 +241,7 @@ func (f *follower) close() {
 }
 
 // warnOfUnopened says which letters wait for another try, in at most two lines.
-func warnOfUnopened(failed []failure) {
+func (d *display) warnOfUnopened(failed []failure) {
 	var byAnyRead, byLookUp []failure
 	counted := map[string]bool{}
 	for _, f := range failed {
@@ -256,11 +255,11 @@ func warnOfUnopened(failed []failure) {
 		}
 		counted[f.ID] = true
 	}
-	warnOfWaiting(byAnyRead, "holdmail read")
-	warnOfWaiting(byLookUp, "holdmail read --look-up")
+	d.warnOfWaiting(byAnyRead, "holdmail read")
+	d.warnOfWaiting(byLookUp, "holdmail read --look-up")
 }
 
-func warnOfWaiting(failed []failure, command string) {
+func (d *display) warnOfWaiting(failed []failure, command string) {
 	if len(failed) == 0 {
 		return
 	}
@@ -269,7 +268,7 @@ func warnOfWaiting(failed []failure, command string) {
 	if len(failed) > 1 {
 		subject = fmt.Sprintf("message %d and %d more wait", first.Number, len(failed)-1)
 	}
-	cli.Warn("%s for another try by %q: %v", subject, command, reasonOf(first.cause))
+	d.flags.Notify.Warn("%s for another try by %q: %v", subject, command, reasonOf(first.cause))
 }
 
 // reasonOf returns the error of the lookup if that is why a letter has not opened.

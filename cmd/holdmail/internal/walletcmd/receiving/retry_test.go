@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/egress"
 	"github.com/holdmail/holdmail/appliance/resolve"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
@@ -45,7 +46,9 @@ func displayWithUnopened(t *testing.T, node *downNode, method string, count int)
 	wallettest.WantError(t, errors.Join(store.Sync(), in.ShowNew(t.Context(), func(e inbox.Entry) error {
 		return in.MarkUnopened(e, did.ID(fmt.Sprintf("did:%s:s%d", method, e.Number)))
 	})), "")
-	return &display{marker: &marker{inbox: in, rotations: newRotations(t.Context(), FetchFlags{}, node)}, screen: plainScreen{}, senders: &lookups{finder: node}}
+	var f FetchFlags
+	f.Notify = notice.Print
+	return &display{marker: &marker{flags: f, inbox: in, rotations: newRotations(t.Context(), f, node)}, screen: plainScreen{}, senders: &lookups{finder: node}}
 }
 
 // tryAll makes the round of a read, and returns how long that takes.
@@ -104,7 +107,7 @@ func TestNoLetterEndsWithoutALastTry(t *testing.T) {
 					}
 				}
 				r.close()
-				if _, said := wallettest.Printed(t, func() error { warnOfUnopened(r.failed); return nil }); method == "web" && said != "" {
+				if _, said := wallettest.Printed(t, func() error { d.warnOfUnopened(r.failed); return nil }); method == "web" && said != "" {
 					t.Errorf("a read without --look-up still says %q", said)
 				}
 			}

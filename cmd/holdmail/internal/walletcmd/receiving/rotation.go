@@ -113,9 +113,9 @@ func (r *rotations) tell(book contacts.Book) {
 	r.decideWaiting(book)
 	for _, f := range r.ready {
 		if f.outcome == announced {
-			r.flags.Warnings.Tell("%s", f.text)
+			r.flags.Notify.Tell("%s", f.text)
 		} else {
-			r.flags.Warnings.Warn("%s", f.text)
+			r.flags.Notify.Warn("%s", f.text)
 		}
 	}
 	r.ready = nil

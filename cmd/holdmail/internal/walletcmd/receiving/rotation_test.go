@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
@@ -129,7 +130,9 @@ func TestOnlyAContactsDIDIsLookedUp(t *testing.T) {
 
 func TestEachPassLooksUpTheSignerOfAHeaderAgain(t *testing.T) {
 	node := &downNode{}
-	r := newRotations(t.Context(), FetchFlags{}, node)
+	var f FetchFlags
+	f.Notify = notice.Print
+	r := newRotations(t.Context(), f, node)
 	defer r.close()
 	for range 2 {
 		<-r.parties.start("did:cid:ann").done

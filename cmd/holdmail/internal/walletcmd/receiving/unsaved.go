@@ -27,7 +27,7 @@ func (d *display) saveUnsaved(ctx context.Context) error {
 			continue
 		}
 		if failures++; failed != nil {
-			d.flags.Warnings.Warn("a file of message %d is still not saved: %v", e.Number, failed)
+			d.flags.Notify.Warn("a file of message %d is still not saved: %v", e.Number, failed)
 		}
 	}
 	return err

@@ -11,7 +11,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/letter"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
@@ -84,16 +83,6 @@ func TestReadSaysThatItCannotSaveTheLosses(t *testing.T) {
 	_, said := wallettest.Printed(t, func() error { return c.collect(t.Context(), func() error { return nil }) })
 	wallettest.WantSaid(t, said, "3 messages expired")
 	wallettest.WantSaid(t, said, "losses may be reported again")
-}
-
-func TestReadWarnsOnceOfAttachmentsThatOthersCanRead(t *testing.T) {
-	r := newReader(t)
-	r.meet("ann")
-	photo := wallettest.WriteFile(t, "photo.jpg", "")
-	must(t, os.Chmod(photo, 0o644)) // A disk without permissions gives each file such a mode.
-	l := letter.Letter{Attachments: []letter.Attachment{{Path: photo}, {Path: photo}}}
-	_, said := wallettest.Printed(t, func() error { return conversationOf(t, r, "ann").print(marking{Letter: l}) })
-	wallettest.WantSaid(t, said, "photo.jpg is readable by other users")
 }
 
 func TestAReadBesideOneThatStillPrintsEndsWithATemporaryError(t *testing.T) {

@@ -6,43 +6,45 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
 
 // noticeInterval is the time between two rounds of questions for notices.
 const noticeInterval = time.Minute
 
-// warnings prints what --follow finds, once for as long as it lasts. The zero value is ready for use.
+// warnings reports what --follow finds, once for as long as it lasts.
 type warnings struct {
-	mu      sync.Mutex          // guards printed
-	printed map[string][]string // the keys are subjects
+	notify notice.Func
+
+	mu       sync.Mutex          // guards reported
+	reported map[string][]string // the keys are subjects
 }
 
-// update prints the texts that are new for a subject. If sure is true, it forgets the subject's other texts.
+// update reports the texts that are new for a subject. If sure is true, it forgets the subject's other texts.
 func (w *warnings) update(subject string, texts []string, sure bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	before := w.printed[subject]
+	before := w.reported[subject]
 	added := slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return slices.Contains(before, text) })
-	cli.WarnEach(added)
+	w.notify.WarnEach(added)
 	if !sure {
 		const most = 100
 		texts = slices.Concat(added, before[:min(len(before), most)])
 	}
-	if w.printed == nil {
-		w.printed = map[string][]string{}
+	if w.reported == nil {
+		w.reported = map[string][]string{}
 	}
-	w.printed[subject] = texts
+	w.reported[subject] = texts
 }
 
 // unreadPlaces keeps the unread places that each relay has reported, so that one command adds them all.
 type unreadPlaces struct {
-	mu    sync.Mutex // guards found; held while printing, so that the last warning is the newest
+	mu    sync.Mutex // guards found; held while reporting, so that the last warning is the newest
 	found []findings // one for each relay, without notices
 }
 
-// warn notes the findings at relay i, and prints the warning for all relays if it has changed. If sure is false, a shorter
+// warn notes the findings at relay i, and reports the warning for all relays if it has changed. If sure is false, a shorter
 // list of places is ignored.
 func (u *unreadPlaces) warn(a adviser, w *warnings, i int, f findings, sure bool) {
 	u.mu.Lock()
@@ -53,7 +55,7 @@ func (u *unreadPlaces) warn(a adviser, w *warnings, i int, f findings, sure bool
 	w.update("unread", a.noticesOf(u.found...), true)
 }
 
-// watchAll asks the relays for notices until ctx ends, and prints those that are new.
+// watchAll asks the relays for notices until ctx ends, and reports those that are new.
 func (a adviser) watchAll(ctx context.Context, addresses []string, w *warnings) {
 	unread := unreadPlaces{found: make([]findings, len(addresses))}
 	var running sync.WaitGroup

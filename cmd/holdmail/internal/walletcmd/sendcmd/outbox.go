@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -51,7 +52,7 @@ func (o Outbox) Run(ctx context.Context) error {
 			return err
 		}
 	}
-	p := sending.NewRetrier(wallet.CorrespondentFlags{MailFlags: o.MailFlags})
+	p := sending.NewRetrier(wallet.CorrespondentFlags{MailFlags: o.MailFlags, Notify: notice.Print})
 	switch {
 	case o.Send:
 		if err := p.Revive(o.IDs); err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sending"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -48,6 +49,7 @@ func (f MessageFlags) writer() sending.Writer { return sending.Writer{LetterFlag
 
 // Run prints one line once the recipient's relay has the message. It also tries the letters in the outbox again.
 func (s Send) Run(ctx context.Context) error {
+	s.Notify = notice.Print
 	to, persona, err := s.recipient()
 	if err != nil {
 		wallet.WarnOfSudo(s.Identity)
@@ -69,7 +71,7 @@ func (s Send) write(ctx context.Context, to contacts.Contact, thread string) err
 		d, err := readDraft(ctx, s.Text, s.Attach)
 		d.Thread = thread
 		if err == nil && s.Anonymous {
-			err = d.RemovePositions(s.Warnings)
+			err = d.RemovePositions(s.Notify)
 		}
 		return d, err
 	})
@@ -84,6 +86,7 @@ type Reply struct {
 
 // Run is Send.Run for the proved sender of the message, in its thread.
 func (r Reply) Run(ctx context.Context) error {
+	r.Notify = notice.Print
 	l, err := r.ProvedLetter(r.Number)
 	if err != nil {
 		return err
@@ -138,15 +141,15 @@ func (s Send) checkText(to contacts.Contact) error {
 	case s.isFile(text):
 		s.warnOfFile(text)
 	case isContact && other.DID.Canonical() != to.DID.Canonical():
-		s.Warnings.Warn("%s is a contact, but is taken as the text: %s", displayname.Quote(text), sending.OneRecipient)
+		cli.Warn("%s is a contact, but is taken as the text: %s", displayname.Quote(text), sending.OneRecipient)
 	case isWholeDID(text):
-		s.Warnings.Warn("%s is a DID, but is taken as the text: %s", displayname.Quote(text), sending.OneRecipient)
+		cli.Warn("%s is a DID, but is taken as the text: %s", displayname.Quote(text), sending.OneRecipient)
 	}
 	return nil
 }
 
 func (s Send) warnOfFile(text string) {
-	s.Warnings.Warn("%s is the name of a file, but is taken as the text; to send the file, write %s", displayname.Quote(text), s.attachAlso(text))
+	cli.Warn("%s is the name of a file, but is taken as the text; to send the file, write %s", displayname.Quote(text), s.attachAlso(text))
 }
 
 func isWholeDID(text string) bool {

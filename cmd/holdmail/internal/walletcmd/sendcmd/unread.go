@@ -29,7 +29,7 @@ func (s Send) warnOfUnreadInput(input *os.File) {
 		return err == nil && os.SameFile(attached, stat)
 	})
 	if !isAttached && hasUnreadData(input, stat) {
-		s.Warnings.Warn("standard input is not sent, because the text is an argument: to send it, save it as a file and add --attach FILE; in %s, add <%s",
+		cli.Warn("standard input is not sent, because the text is an argument: to send it, save it as a file and add --attach FILE; in %s, add <%s",
 			cli.InputLoop, os.DevNull)
 	}
 }

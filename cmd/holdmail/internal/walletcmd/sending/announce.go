@@ -45,7 +45,7 @@ type move struct {
 	book   contacts.Book
 }
 
-// Send prints a line for each contact once their relay has the letter. It sends nothing if a name is not a contact.
+// Send gives a notice.Sent for each contact once their relay has the letter. It sends nothing if a name is not a contact.
 func (a Announcement) Send(ctx context.Context) error {
 	m, err := a.open()
 	if err != nil {
@@ -65,7 +65,7 @@ func (a Announcement) Send(ctx context.Context) error {
 		return cli.Interrupted(ctx, fmt.Errorf("nobody is told, because %s cannot sign the new address: %w", m.old.File, err))
 	}
 	if crossesTor(m.old.Identity, m.self) {
-		cli.Warn("one of the two addresses is an onion and the other is public: these friends will know both, and can prove to others that both are yours")
+		m.Notify.Warn("one of the two addresses is an onion and the other is public: these friends will know both, and can prove to others that both are yours")
 	}
 	m.warnOfOtherMoves(ctx, recipients)
 	return m.tellEach(ctx, recipients, told, header)
@@ -78,7 +78,7 @@ func (a Announcement) open() (m move, err error) {
 	if err != nil {
 		return m, err
 	}
-	if m.self, err = wallet.OpenAddress(a.Identity); err != nil {
+	if m.self, err = wallet.OpenAddress(a.Identity, a.Notify); err != nil {
 		return m, err
 	}
 	m.asides = priorsOf(m.self, file)
@@ -97,7 +97,7 @@ func priorsOf(self *identity.Identity, file string) []wallet.OldIdentity {
 func (m move) chooseOld(file string) (wallet.OldIdentity, error) {
 	switch {
 	case m.From != "":
-		old, err := wallet.OpenIdentity(m.From)
+		old, err := wallet.OpenIdentity(m.From, m.Notify)
 		if err == nil && isSame(old.DID(), m.self.DID()) {
 			err = errors.New("this is the present identity: name the file of the old one")
 		}
@@ -170,7 +170,7 @@ func (m move) knownContacts(ctx context.Context) (chosen []contacts.Contact, err
 		}
 	}
 	if len(others) > 0 {
-		cli.Tell("these contacts do not appear in the mail of %s, and are told only if you name them: %s", m.old.File, strings.Join(others, " "))
+		m.Notify.Tell("these contacts do not appear in the mail of %s, and are told only if you name them: %s", m.old.File, strings.Join(others, " "))
 	}
 	if len(chosen) == 0 {
 		return nil, fmt.Errorf("nobody is told, because no contact appears in the mail of %s", m.old.File)
@@ -186,6 +186,7 @@ func (m move) mailOf(old wallet.OldIdentity) correspondence {
 // not embed its keys. It then asks the current relay's node first, because the old relay may be gone.
 func (m move) sign(ctx context.Context) (string, error) {
 	network := wallet.NetworkOf(m.self, m.Socks).OfOnion(wallet.HasOnlyOnion(m.old.Identity))
+	network.Notify = m.Notify
 	directory := transport.Directory{Network: network, Gatekeeper: m.Gatekeeper, Own: wallet.RelaysOf(m.self), Private: m.Private}
 	prior, err := directory.Party(ctx, m.old.DID())
 	directory.Own = wallet.RelaysOf(m.old.Identity)
@@ -209,7 +210,7 @@ func (m move) warnOfOtherMoves(ctx context.Context, recipients []contacts.Contac
 			header, _ := mail.header(ctx, folder, c) // an error costs only a warning
 			earlier, err := didcrypt.ParseRotation(header)
 			if i := m.indexOf(earlier.Prior); err == nil && i >= 0 {
-				cli.Warn("%s has not written since your last announcement, and may still have the address before it; to sign with that too, run: %s",
+				m.Notify.Warn("%s has not written since your last announcement, and may still have the address before it; to sign with that too, run: %s",
 					c.Name, m.command(c, m.asides[i]))
 			}
 		}
@@ -218,7 +219,7 @@ func (m move) warnOfOtherMoves(ctx context.Context, recipients []contacts.Contac
 		writers, _ := m.mailOf(later).writers(ctx, recipients) // an error costs only a warning
 		for _, c := range recipients {
 			if writers[c.DID] {
-				cli.Warn("%s has written to a later address of yours, and may distrust what an earlier one signs; to sign with the later one too, run: %s",
+				m.Notify.Warn("%s has written to a later address of yours, and may distrust what an earlier one signs; to sign with the later one too, run: %s",
 					c.Name, m.command(c, later))
 			}
 		}
@@ -237,7 +238,6 @@ func (m move) command(c contacts.Contact, from wallet.OldIdentity) string {
 // tellEach sends the letters, and then tries the others in the outbox. A failure for one recipient holds up no other.
 // The error is temporary if all failures are.
 func (m move) tellEach(ctx context.Context, recipients []contacts.Contact, told sent.Announcements, header string) error {
-	ctx = cli.ShowTransfers(ctx)
 	p, tell := NewRetrier(m.CorrespondentFlags).withOutage()
 	defer tell()
 	var failed []string
@@ -254,7 +254,7 @@ func (m move) tellEach(ctx context.Context, recipients []contacts.Contact, told 
 		if cli.ProxyOutage(err) != nil {
 			proxyDown = err
 		} else {
-			cli.Warn("%s: %v", c.Name, err)
+			m.Notify.Warn("%s: %v", c.Name, err)
 		}
 		failed = append(failed, c.Name)
 		mayPass = mayPass && cli.IsTemporary(err)

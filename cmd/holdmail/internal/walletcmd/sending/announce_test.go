@@ -18,11 +18,11 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/terminal"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/porttest"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
@@ -330,7 +330,7 @@ func TestAnOldDIDAtANodeIsLookedUpOnce(t *testing.T) {
 	wallettest.WantTemporary(t, err, true)
 	u.Gatekeeper = node.URL
 	u.mustAnnounce(t, a, "")
-	prior, err := newLetterSender(t.Context(), outbox.Options{Gatekeeper: node.URL}, nil, cli.Warnings{}).lookup(id)
+	prior, err := newLetterSender(t.Context(), outbox.Options{Gatekeeper: node.URL}, nil, notice.Print).lookup(id)
 	wallettest.WantError(t, err, "")
 	wantRotation(t, ben.take(t, 1)[0], prior)
 	node.Close()

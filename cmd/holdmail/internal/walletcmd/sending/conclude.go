@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
@@ -92,7 +93,7 @@ func (o *outgoing) waiting(err error) error {
 // giveUp saves that the letter is given up, and adds that to the error.
 func (o *outgoing) giveUp(err error) error {
 	if !o.isForgetful() {
-		finish(o.slot, entry{Letter: o.letter, box: o.at.box, warnings: o.Warnings}, o.letter, o.envelope)
+		finish(o.slot, entry{Letter: o.letter, box: o.at.box, notify: o.Notify}, o.letter, o.envelope)
 	}
 	if isLost(err) {
 		return fmt.Errorf("the message is given up, because %w; repeat the command to send it anew", err)
@@ -116,17 +117,16 @@ func (o *outgoing) concludeRepeat(t try) error {
 	return fmt.Errorf("%w; %s", t.err, stillWaits)
 }
 
-// confirm prints that the letter was sent, and only then removes it from the outbox. If printing fails, a repeat of the
-// command still finds the envelope.
+// confirm tells the front that the letter was sent, and only then removes it from the outbox. If the front fails, a repeat
+// of the command still finds the envelope.
 func (o *outgoing) confirm() error {
-	defer cli.HideTransfers()()
 	o.at.copy().End(sent.Sent) // Close reports a failure
 	warnOfLoopback(o.Sender, o.to.DID)
-	if _, err := fmt.Println("sent to", cmp.Or(o.to.Name, string(o.to.DID))); err != nil {
+	if err := o.Notify(notice.Notice{Kind: notice.Sent, Text: cmp.Or(o.to.Name, string(o.to.DID))}); err != nil {
 		return err
 	}
 	if o.earlier.State != "" {
-		o.Warnings.Warn("this was a retry of an earlier message, which the recipient sees only once: %s", sendAsNew)
+		o.Notify.Warn("this was a retry of an earlier message, which the recipient sees only once: %s", sendAsNew)
 	}
 	if o.forget() {
 		o.at.warnOfState(o.at.copy().Close(sent.Sent))
@@ -142,7 +142,7 @@ func (o *outgoing) forget() bool {
 	}
 	err := o.slot.Remove()
 	if err != nil {
-		o.Warnings.Warn("the message stays in the outbox, so the same text would count as a retry of it: %v", err)
+		o.Notify.Warn("the message stays in the outbox, so the same text would count as a retry of it: %v", err)
 	}
 	return err == nil
 }

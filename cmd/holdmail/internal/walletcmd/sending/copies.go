@@ -78,7 +78,7 @@ func (o *outgoing) removeCopyIfFull(err error) bool {
 }
 
 func (o *outgoing) warnOfNoCopy(why error) {
-	o.Warnings.Warn("no copy of this message is kept, so \"holdmail read NAME\" will lack it: %v", why)
+	o.Notify.Warn("no copy of this message is kept, so \"holdmail read NAME\" will lack it: %v", why)
 }
 
 // endFirstTry records the failure in the sender's copy, unless the letter is still open in the outbox.
@@ -100,6 +100,6 @@ func removeLetter(slot *outbox.Slot, e entry, state sent.State) error {
 // warnOfState warns if the state of a copy could not be recorded.
 func (e entry) warnOfState(err error) {
 	if err != nil {
-		e.warnings.Warn("your copy of a message may show a wrong state: %v", err)
+		e.notify.Warn("your copy of a message may show a wrong state: %v", err)
 	}
 }

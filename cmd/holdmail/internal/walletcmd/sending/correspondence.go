@@ -187,7 +187,7 @@ func (o *outgoing) addHeader(ctx context.Context) {
 	folder := filepath.Dir(string(o.at.box))
 	header, err := correspondence{o.Identity, []string{folder}, o.book}.header(ctx, folder, o.to)
 	if err != nil && ctx.Err() == nil {
-		o.Warnings.Warn("checking whether the recipient knows your new address: %v", err)
+		o.Notify.Warn("checking whether the recipient knows your new address: %v", err)
 	}
 	o.draft.fromPrior = header
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 )
 
@@ -94,12 +95,12 @@ func (d Draft) fileBytes() (sum int64) {
 func (d Draft) isLarge() bool { return d.Bytes() > MaxWholeBytes }
 
 // read takes the files into memory. Of a large draft it takes only the digests, and only if a repeat needs them.
-func (d Draft) read(ctx context.Context) error {
+func (d Draft) read(ctx context.Context, notify notice.Func) error {
 	isRepeatable := d.salt == "" && d.Bytes() <= MaxDraftBytes
 	if d.isLarge() && !isRepeatable {
 		return nil
 	}
-	task := cli.ShowTask(ctx, "reading", d.Bytes())
+	task := notify.Begin("reading", d.Bytes())
 	defer task.End()
 	var done int64
 	for i := range d.files {
@@ -118,7 +119,7 @@ func (d Draft) read(ctx context.Context) error {
 				f.content = append(f.content, piece...)
 			}
 			done += int64(len(piece))
-			task.Show("reading", done)
+			task.Move("reading", done)
 		}
 		if !d.isLarge() {
 			f.open = nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
@@ -55,7 +56,7 @@ func TestTheDigestIsThatOfRelease9(t *testing.T) {
 	d := Draft{Text: "hi", Thread: "7", salt: "s"}
 	d.AttachReader("a", 1, func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader("b")), nil })
 	d.Attach("c", nil)
-	wallettest.WantError(t, d.read(t.Context()), "")
+	wallettest.WantError(t, d.read(t.Context(), notice.Print), "")
 	if got := outbox.ID(d.fingerprint(outbox.Labels{}).digest("did:x:ann", did.Party{ID: "did:x:bob", Agreement: []did.AgreementKey{{Key: key}}})); got != want {
 		t.Errorf("the digest is %s, want %s", got, want)
 	}
@@ -66,7 +67,7 @@ func TestAFileHasTheMediaTypeOfItsBytes(t *testing.T) {
 	var d Draft
 	d.AttachReader("photo.txt", int64(len(png)), func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(png)), nil })
 	d.Attach("café.txt", []byte("hi"))
-	wallettest.WantError(t, d.read(t.Context()), "")
+	wallettest.WantError(t, d.read(t.Context(), notice.Print), "")
 	want := []didcrypt.Attachment{
 		{Filename: "photo.txt", MediaType: "image/png", Content: []byte(png)},
 		{Filename: "café.txt", MediaType: "text/plain", Content: []byte("hi")},

@@ -86,7 +86,7 @@ func (p Retrier) Follow(ctx context.Context) {
 		plan *schedule
 		delay
 	}
-	p.follows, p.outage, p.asides = true, new(outage), new(wallet.KnownAsides)
+	p.follows, p.outage, p.asides = true, &outage{notify: p.notify}, new(wallet.KnownAsides)
 	letters := watchedLetters{retrier: p}
 	defer letters.removeLocks()
 	var running sync.WaitGroup
@@ -97,7 +97,7 @@ func (p Retrier) Follow(ctx context.Context) {
 	var told []string
 	for {
 		queues, warnings := p.pruneAndQueueEntries(letters.current())
-		p.warnings.WarnEach(slices.DeleteFunc(slices.Clone(warnings), func(warning string) bool { return slices.Contains(told, warning) }))
+		p.notify.WarnEach(slices.DeleteFunc(slices.Clone(warnings), func(warning string) bool { return slices.Contains(told, warning) }))
 		told = warnings
 		plans = plansFor(queues, plans)
 		// The most overdue queue goes first, so that slow queues cannot starve the others.

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
@@ -17,7 +18,7 @@ import (
 func TestFollowWritesNothingWhileALetterWaits(t *testing.T) {
 	for _, state := range []outbox.State{outbox.Waiting, outbox.Started} {
 		t.Run(string(state), func(t *testing.T) {
-			p := Retrier{mail: t.TempDir()}
+			p := Retrier{notify: notice.Print, mail: t.TempDir()}
 			// Each try fails without a call, because the identity is missing.
 			box := string(putLetter(t, p, outbox.Letter{State: state, Since: time.Now(), To: "did:x:bob", Identity: "did:x:ann"}).box)
 			old := time.Unix(1e9, 0)
@@ -46,7 +47,7 @@ func TestFollowWritesNothingWhileALetterWaits(t *testing.T) {
 }
 
 func TestFollowReadsTheOutboxOnlyAfterAChange(t *testing.T) {
-	p := Retrier{mail: t.TempDir()}
+	p := Retrier{notify: notice.Print, mail: t.TempDir()}
 	putLetter(t, p, waitingFor("did:x:bob"))
 	synctest.Test(t, func(t *testing.T) {
 		letters := watchedLetters{retrier: p}
@@ -70,9 +71,9 @@ func TestFollowFindsTheOutboxOfAnOldIdentityThatIsRestoredInPlace(t *testing.T) 
 	wallettest.WantError(t, err, "")
 	aside := strings.TrimSuffix(file, ".json") + "-old-1.json"
 	wallettest.WantError(t, os.WriteFile(aside, nil, 0o600), "")
-	putLetter(t, Retrier{mail: wallet.MailOf(aside)}, waitingFor("did:x:bob"))
+	putLetter(t, Retrier{notify: notice.Print, mail: wallet.MailOf(aside)}, waitingFor("did:x:bob"))
 	synctest.Test(t, func(t *testing.T) {
-		letters := watchedLetters{retrier: Retrier{identityFile: file, asides: new(wallet.KnownAsides)}}
+		letters := watchedLetters{retrier: Retrier{notify: notice.Print, identityFile: file, asides: new(wallet.KnownAsides)}}
 		for range 4 {
 			letters.current()
 			time.Sleep(outboxInterval)

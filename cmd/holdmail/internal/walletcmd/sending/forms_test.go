@@ -20,6 +20,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
@@ -226,6 +227,7 @@ func newUploading(t *testing.T, relays int) (u uploading) {
 	}
 	u.formRelay, u.To, u.Mail, u.Private = u.relays[0], string(owner.DID()), t.TempDir(), true
 	_, u.Identity = wallettest.SavedIdentity(t, deadRelay)
+	u.Notify = notice.Print
 	return u
 }
 

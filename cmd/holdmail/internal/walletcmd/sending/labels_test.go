@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
@@ -18,6 +19,7 @@ import (
 func TestThePersonaOfARecipient(t *testing.T) {
 	ann, club := contacts.Contact{Name: "ann", DID: "did:web:ann.example"}, contacts.Contact{Name: "ann@club.example", DID: "did:web:club.example"}
 	var w Writer
+	w.Notify = notice.Print
 	w.Contacts = wallettest.WriteFile(t, "contacts", ann.String()+"\n"+club.String()+"\n")
 	for _, tt := range []struct {
 		typed        string

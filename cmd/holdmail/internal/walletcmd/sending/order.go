@@ -136,7 +136,7 @@ func (o *outgoing) sendOlder(ctx context.Context, p Retrier, chosen func(outbox.
 	if ctx.Err() != nil {
 		return left, context.Cause(ctx)
 	}
-	o.Warnings.WarnEach(warnings)
+	o.Notify.WarnEach(warnings)
 	p.outage.report(left)
 	if slices.ContainsFunc(left, func(e entry) bool { return e.doubtful }) {
 		o.keepOrder(p, chosen, own)
@@ -156,7 +156,7 @@ func (o *outgoing) keepOrder(p Retrier, chosen func(outbox.Letter) bool, own ent
 		if err := pause(ctx, d, why); err != nil {
 			return err
 		}
-		queues, _ := p.pruneAndQueue(chosen) // sendOlder has printed the warnings
+		queues, _ := p.pruneAndQueue(chosen) // sendOlder has given the warnings
 		older := slices.Concat(queues...)
 		older.makeWayFor(own)
 		p.tryQueue(ctx, older)

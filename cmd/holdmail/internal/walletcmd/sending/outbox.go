@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 )
@@ -148,7 +149,7 @@ func unknownID(name string) error {
 // allGivenUp names the letters that are given up. Their ids would also cancel those that the user has sent again since.
 const allGivenUp = "given-up"
 
-// Cancel cancels letters, and prints a line for each. A name is an id as List gives it, "all" or "given-up". If an id is
+// Cancel cancels letters, and gives a notice.Cancelled for each. A name is an id as List gives it, "all" or "given-up". If an id is
 // unknown, it cancels none.
 func (p Retrier) Cancel(ctx context.Context, names []string) error {
 	entries, err := p.allEntries()
@@ -191,7 +192,7 @@ func cancel(ctx context.Context, entries []entry, names []string) error {
 }
 
 func cancelLetter(ctx context.Context, e entry) error {
-	slot, err := awaitSlot(ctx, e.box, e.ID)
+	slot, err := awaitSlot(ctx, e.box, e.ID, e.notify)
 	if err != nil {
 		return err
 	}
@@ -212,6 +213,5 @@ func cancelLetter(ctx context.Context, e entry) error {
 	if err := removeLetter(slot, e, state); err != nil {
 		return err
 	}
-	_, err = fmt.Println("cancelled", e.ID[:shortIDLength])
-	return err
+	return e.notify(notice.Notice{Kind: notice.Cancelled, Text: e.ID[:shortIDLength]})
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
@@ -15,7 +16,7 @@ func sendOutbox(t *testing.T, f wallet.MailFlags, stillWaits bool) string {
 	t.Helper()
 	var err error
 	stdout, stderr := wallettest.Printed(t, func() error {
-		err = NewRetrier(wallet.CorrespondentFlags{MailFlags: f}).SendWaiting(t.Context())
+		err = NewRetrier(wallet.CorrespondentFlags{MailFlags: f, Notify: notice.Print}).SendWaiting(t.Context())
 		return nil
 	})
 	wallettest.WantTemporary(t, err, stillWaits)
@@ -56,7 +57,7 @@ func TestWhichLettersOutboxSends(t *testing.T) {
 			to, posts := answering(t, http.StatusServiceUnavailable, "")
 			l, mail := waitingFor(to), t.TempDir()
 			tt.change(&l)
-			putLetter(t, Retrier{mail: mail}, l)
+			putLetter(t, Retrier{notify: notice.Print, mail: mail}, l)
 			said := sendOutbox(t, wallet.MailFlags{Mail: mail}, tt.waits)
 			if (posts.Load() > 0) != tt.waits || (said != "") != tt.waits {
 				t.Errorf("said %q after %d posts; want a try and a warning: %v", said, posts.Load(), tt.waits)
@@ -69,10 +70,10 @@ func TestOutboxFailsOnceForALetterThatItGivesUp(t *testing.T) {
 	to, _ := answering(t, http.StatusServiceUnavailable, "")
 	l, f := waitingFor(to), wallet.MailFlags{Mail: t.TempDir()}
 	l.Since = time.Now().Add(-outbox.TTL - time.Hour)
-	putLetter(t, Retrier{mail: f.Mail}, l)
+	putLetter(t, Retrier{notify: notice.Print, mail: f.Mail}, l)
 	var err error
 	wallettest.Printed(t, func() error {
-		err = NewRetrier(wallet.CorrespondentFlags{MailFlags: f}).SendWaiting(t.Context())
+		err = NewRetrier(wallet.CorrespondentFlags{MailFlags: f, Notify: notice.Print}).SendWaiting(t.Context())
 		return nil
 	})
 	wallettest.WantError(t, err, "given up")

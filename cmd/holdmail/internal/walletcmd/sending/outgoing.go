@@ -47,7 +47,7 @@ type outgoing struct {
 // Letters to others are retried concurrently, so that neither waits for the other's relay.
 func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	defer o.hangUp()
-	if err := o.untimed(func() error { return o.draft.read(ctx) }); err != nil {
+	if err := o.untimed(func() error { return o.draft.read(ctx, o.Notify) }); err != nil {
 		return err
 	}
 	o.hashed = o.draft.fingerprint(o.options.Labels)
@@ -239,7 +239,7 @@ func (o *outgoing) loadUnsent() []byte {
 		return nil
 	}
 	if err := outbox.CheckSize(string(unsent), stat.Size()); err != nil {
-		o.Warnings.Warn("the message is encrypted anew, and may be shown twice, because %v", err)
+		o.Notify.Warn("the message is encrypted anew, and may be shown twice, because %v", err)
 		return nil
 	}
 	return unsent.Envelope()
@@ -259,7 +259,7 @@ func (o *outgoing) keepSender(ctx context.Context, p Retrier) {
 }
 
 func (o *outgoing) changeOptions(ctx context.Context, options outbox.Options, self *identity.Identity) {
-	c := newLetterSender(ctx, options, self, o.Warnings)
+	c := newLetterSender(ctx, options, self, o.Notify)
 	c.Until = o.Until
 	c.Pause = o.Pause
 	o.letterSender = c

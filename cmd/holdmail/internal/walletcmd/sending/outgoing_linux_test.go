@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
@@ -18,7 +19,7 @@ func TestAStartedCopyGivesItsRoomToTheLetter(t *testing.T) {
 	wallettest.WantError(t, p.try(t, stored), "") // makes the folders
 	o, err := p.writer().address(t.Context(), contacts.Contact{DID: did.ID(p.To), Private: true})
 	wallettest.WantError(t, err, "")
-	o.at = entry{Letter: outbox.Letter{ID: outbox.ID([32]byte{})}, box: outbox.In(p.Mail)}
+	o.at = entry{Letter: outbox.Letter{ID: outbox.ID([32]byte{})}, box: outbox.In(p.Mail), notify: notice.Print}
 	o.draft, o.isPacked = Draft{id: "1", Text: "hi"}, true
 	wantFiles := func(want int) {
 		t.Helper()

@@ -8,7 +8,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/durable"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 )
@@ -102,7 +101,7 @@ func (p *parcel) cut(ctx context.Context) ([]outbox.Part, error) {
 	if p.slot == nil {
 		return nil, p.unsaved(p.errSave)
 	}
-	task := cli.ShowTask(ctx, "encrypting", p.draft.Bytes())
+	task := p.Notify.Begin("encrypting", p.draft.Bytes())
 	defer task.End()
 	var done int64
 	var errRead error
@@ -118,7 +117,7 @@ func (p *parcel) cut(ctx context.Context) ([]outbox.Part, error) {
 					return
 				}
 				done += int64(len(piece))
-				task.Show("encrypting", done)
+				task.Move("encrypting", done)
 			}
 		}
 	})

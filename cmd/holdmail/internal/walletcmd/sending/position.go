@@ -7,14 +7,14 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/geotag"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 )
 
 // RemovePositions keeps the pictures and videos from telling where they were taken, and says what it has found. It
 // overwrites the content that Attach was given. A file from AttachReader must be an io.ReaderAt, and is not changed.
-func (d *Draft) RemovePositions(warnings cli.Warnings) error {
+func (d *Draft) RemovePositions(notify notice.Func) error {
 	for i := range d.files {
 		f := &d.files[i]
 		name := displayname.Quote(f.name)
@@ -23,10 +23,10 @@ func (d *Draft) RemovePositions(warnings cli.Warnings) error {
 			return fmt.Errorf("cannot attach %s, so nothing was sent: %w", name, err)
 		}
 		if len(report.Patches) > 0 {
-			warnings.Tell("the GPS position was removed from %s; your original has not changed", name)
+			notify.Tell("the GPS position was removed from %s; your original has not changed", name)
 		}
 		if report.IsUnchecked {
-			warnings.Warn("%s could not be checked for a GPS position, so it may tell where it was taken", name)
+			notify.Warn("%s could not be checked for a GPS position, so it may tell where it was taken", name)
 		}
 	}
 	return nil

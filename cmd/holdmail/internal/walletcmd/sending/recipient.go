@@ -41,7 +41,7 @@ func (w Writer) Recipient(name string) (contacts.Contact, error) {
 func (w Writer) recipientIn(list contacts.List, err error, name string) (contacts.Contact, error) {
 	if contacts.IsDID(name) {
 		if err != nil {
-			w.Warnings.Warn("%v", err)
+			w.Notify.Warn("%v", err)
 		}
 		id, err := cli.ParseDID(name)
 		if known, ok := list.Of(id); ok && err == nil && (known.DID == id || id.IsShort()) {
@@ -122,7 +122,7 @@ func (w Writer) BeginReply(l letter.Letter, sender contacts.Contact) (thread str
 	}
 	thread = cmp.Or(l.Thread, l.ID)
 	if len(thread) > maxThreadBytes {
-		w.Warnings.Warn("the reply names no thread, because the id of that thread has %d bytes, and the limit is %d", len(thread), maxThreadBytes)
+		w.Notify.Warn("the reply names no thread, because the id of that thread has %d bytes, and the limit is %d", len(thread), maxThreadBytes)
 		return ""
 	}
 	return thread

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
@@ -20,7 +20,7 @@ import (
 func (o *outgoing) lock(ctx context.Context, p Retrier) {
 	for o.locate(p); ; o.slot.Unlock() {
 		locked := o.at
-		if o.slot, o.errSave = awaitSlot(ctx, locked.box, locked.ID); o.errSave != nil {
+		if o.slot, o.errSave = awaitSlot(ctx, locked.box, locked.ID, o.Notify); o.errSave != nil {
 			return
 		}
 		if l, err := locked.box.Letter(locked.ID); err != nil || !l.IsViable() {
@@ -47,11 +47,11 @@ func (o *outgoing) locate(p Retrier) {
 	open := o.openLetters(p)
 	for _, e := range slices.Backward(open) {
 		if content := contentIn(e); cmp.Or(e.Content, e.ID) == content && e.isRepeatable(open) {
-			o.at, o.content, o.wasRepeat = entry{Letter: outbox.Letter{ID: e.ID}, box: e.box, warnings: o.Warnings}, content, true
+			o.at, o.content, o.wasRepeat = entry{Letter: outbox.Letter{ID: e.ID}, box: e.box, notify: o.Notify}, content, true
 			return
 		}
 	}
-	o.at = entry{box: own, warnings: o.Warnings}
+	o.at = entry{box: own, notify: o.Notify}
 	o.content, o.wasRepeat = contentIn(o.at), false
 	o.at.ID = o.content
 	if slices.ContainsFunc(open, func(e entry) bool { return e.box == own && e.ID == o.content }) {
@@ -90,7 +90,7 @@ func (o *outgoing) markOlder(p Retrier) {
 }
 
 // awaitSlot locks the slot of a letter, and waits while another command has it.
-func awaitSlot(ctx context.Context, box outbox.Outbox, id string) (*outbox.Slot, error) {
+func awaitSlot(ctx context.Context, box outbox.Outbox, id string, notify notice.Func) (*outbox.Slot, error) {
 	const pause, patience = 50 * time.Millisecond, 2 * time.Second
 	for waited := time.Duration(0); ; waited += pause {
 		slot, err := box.Lock(id)
@@ -98,7 +98,7 @@ func awaitSlot(ctx context.Context, box outbox.Outbox, id string) (*outbox.Slot,
 			return slot, err
 		}
 		if waited == patience {
-			cli.Tell("%v; waiting for it", err)
+			notify.Give(notice.Outbox, "%v; waiting for it", err)
 		}
 		if err := transport.Sleep(ctx, pause); err != nil {
 			return nil, err

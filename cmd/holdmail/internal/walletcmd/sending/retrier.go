@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
@@ -33,7 +34,7 @@ type Retrier struct {
 	mail         string // the folder of --mail, or ""
 	socks        string // the --socks of the present command
 	offline      bool
-	warnings     cli.Warnings
+	notify       notice.Func
 	// until is the --retry deadline, or zero for none. After it, a letter is not attempted if it is behind a failure that may
 	// affect its whole queue (see delaysAll), or if its queue had to wait for other queues.
 	until time.Time
@@ -54,7 +55,7 @@ type Retrier struct {
 // NewRetrier returns the Retrier for the outbox that the flags name.
 func NewRetrier(f wallet.CorrespondentFlags) Retrier {
 	file, _ := wallet.IdentityFile(f.Identity) // without a home folder there is no outbox
-	return Retrier{Silences: new(transport.Silences), identityFile: file, mail: f.Mail, socks: f.Socks, warnings: f.Warnings}
+	return Retrier{Silences: new(transport.Silences), identityFile: file, mail: f.Mail, socks: f.Socks, notify: f.Notify}
 }
 
 // entry is a letter in an outbox.
@@ -71,7 +72,7 @@ type entry struct {
 	isFollowed bool
 	// isAwaited means that the letter which this command sends must follow this one.
 	isAwaited bool
-	warnings  cli.Warnings
+	notify    notice.Func
 }
 
 // files returns the identity file, and the names that --replace has given to earlier ones.
@@ -105,7 +106,7 @@ func (p Retrier) entries() (entries []entry) {
 	for _, box := range p.boxes() {
 		ids, err := box.IDs()
 		if err != nil {
-			entries = append(entries, entry{box: box, err: err})
+			entries = append(entries, entry{box: box, err: err, notify: p.notify})
 		}
 		for _, id := range ids {
 			l, err := box.Letter(id)
@@ -117,7 +118,7 @@ func (p Retrier) entries() (entries []entry) {
 				box.RemoveStrayParts(id)
 			}
 			l.ID = id
-			entries = append(entries, entry{Letter: l, box: box, err: err, isFollowed: p.follows, warnings: p.warnings})
+			entries = append(entries, entry{Letter: l, box: box, err: err, isFollowed: p.follows, notify: p.notify})
 		}
 	}
 	slices.SortStableFunc(entries, func(a, b entry) int { return a.Since.Compare(b.Since) })
@@ -180,22 +181,21 @@ func delayOf(left queue) (d delay) {
 	return d
 }
 
-// warn prints only at the terminal, because a page shows its Backlogs.
-func (d delay) warn() {
+func (d delay) warn(notify notice.Func) {
 	if len(d.left) > 0 {
-		cli.Warn("%s", d)
+		notify.Give(notice.Waiting, "%s", d)
 	}
 }
 
 func (e entry) queueName() string { return string(e.To.Canonical()) }
 
-// RetryAll retries all waiting letters and prints the outcomes. With offline it only warns that they wait.
+// RetryAll retries all waiting letters and reports the outcomes. With offline it only warns that they wait.
 func (p Retrier) RetryAll(ctx context.Context, offline bool) {
 	p.offline = offline
 	p.retry(ctx, func(outbox.Letter) bool { return true })
 }
 
-// retry retries the chosen letters and prints the outcomes. Failures are only warnings.
+// retry retries the chosen letters and reports the outcomes. Failures are only warnings.
 func (p Retrier) retry(ctx context.Context, chosen func(outbox.Letter) bool) {
 	if ctx.Err() != nil {
 		return
@@ -203,7 +203,7 @@ func (p Retrier) retry(ctx context.Context, chosen func(outbox.Letter) bool) {
 	p, tell := p.withOutage()
 	defer tell()
 	queues, warnings := p.pruneAndQueue(chosen)
-	p.warnings.WarnEach(warnings)
+	p.notify.WarnEach(warnings)
 	var running sync.WaitGroup
 	turns := make(chan struct{}, maxQueues)
 	for i, q := range queues {
@@ -343,7 +343,7 @@ func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
 	e.cause = withSlot(e, func(slot *outbox.Slot, saved outbox.Letter, envelope []byte) error {
 		l, envelope, t := p.tryLetter(ctx, slot, saved, envelope) // another command may have gone on with it
 		if errors.Is(t.err, outbox.ErrCancelled) {
-			cli.Tell("the upload of %s has been cancelled", e)
+			p.notify.Give(notice.Outbox, "the upload of %s has been cancelled", e)
 			return nil
 		}
 		t.interrupted = ctx.Err() != nil
@@ -353,7 +353,7 @@ func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
 		l = settle(l, t, time.Now())
 		switch l.State {
 		case outbox.Sent:
-			cli.Tell("%s has been sent from the outbox", e)
+			p.notify.Give(notice.Outbox, "%s has been sent from the outbox", e)
 			finish(slot, e, l, nil)
 			return nil
 		case outbox.GivenUp:
@@ -405,7 +405,7 @@ func isForNeighbour(l outbox.Letter) bool {
 // tryLetter makes one attempt. It returns the letter and the envelope that the slot then has.
 func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, l outbox.Letter, envelope []byte) (outbox.Letter, []byte, try) {
 	start := time.Now()
-	c := &parcel{letterSender: newLetterSender(ctx, l.Options, p.sender(l.Identity), p.warnings), retrier: p, slot: slot, letter: l, envelope: envelope}
+	c := &parcel{letterSender: newLetterSender(ctx, l.Options, p.sender(l.Identity), p.notify), retrier: p, slot: slot, letter: l, envelope: envelope}
 	defer c.hangUp()
 	c.keep = func() error { return slot.Save(c.letter, c.envelope) }
 	c.isPatient = p.uploadsAll()
@@ -437,7 +437,7 @@ func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, l outbox.Lett
 // giveUp warns the user, and only then saves the state. A failure in between can repeat the warning, but cannot lose it.
 func (p Retrier) giveUp(slot *outbox.Slot, e entry, end outbox.Letter, envelope []byte) {
 	warning := fmt.Sprintf("%s is given up, and may not have arrived: %s%s", e, end.Reason, p.revivalAdvice(end))
-	if e.warnings.WarnEach([]string{warning}) == nil {
+	if e.notify.WarnEach([]string{warning}) == nil {
 		finish(slot, e, end, envelope)
 	}
 }
@@ -446,7 +446,7 @@ func (p Retrier) giveUp(slot *outbox.Slot, e entry, end outbox.Letter, envelope 
 func finish(slot *outbox.Slot, e entry, end outbox.Letter, envelope []byte) {
 	if end.IsRevivable() {
 		if err := slot.Save(end, envelope); err != nil {
-			e.warnings.Warn("%s stays in the outbox as it was: %v", e, err)
+			e.notify.Warn("%s stays in the outbox as it was: %v", e, err)
 			return
 		}
 		e.warnOfState(e.copy().End(sent.GivenUp))
@@ -459,6 +459,6 @@ func finish(slot *outbox.Slot, e entry, end outbox.Letter, envelope []byte) {
 		err = removeLetter(slot, e, sent.GivenUp)
 	}
 	if err != nil {
-		e.warnings.Warn("%s stays in the outbox; another try cannot show it twice: %v", e, err)
+		e.notify.Warn("%s stays in the outbox; another try cannot show it twice: %v", e, err)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
@@ -140,7 +141,7 @@ func waitingFor(to did.ID) outbox.Letter {
 
 func TestALetterIsGivenUpOnlyOnceItsSenderIsTold(t *testing.T) {
 	to, _ := answering(t, 403, `{"error":"no ads","code":"policy_rejected"}`)
-	p := Retrier{mail: t.TempDir()}
+	p := Retrier{notify: notice.Print, mail: t.TempDir()}
 	putLetter(t, p, waitingFor(to))
 	wallettest.WithFullStderr(t, func() { p.RetryAll(t.Context(), false) })
 	if got := statesIn(p); got != outbox.Waiting {
@@ -150,7 +151,7 @@ func TestALetterIsGivenUpOnlyOnceItsSenderIsTold(t *testing.T) {
 
 func TestAnOversizedFileHoldsUpNoOtherLetter(t *testing.T) {
 	to, _ := answering(t, 200, `{"ids":["1"]}`)
-	p := Retrier{mail: t.TempDir()}
+	p := Retrier{notify: notice.Print, mail: t.TempDir()}
 	e := putLetter(t, p, waitingFor(to))
 	path := func(id string) string { return filepath.Join(string(e.box), id) }
 	huge := path(outbox.ID([32]byte{2}))
@@ -164,7 +165,7 @@ func TestAnOversizedFileHoldsUpNoOtherLetter(t *testing.T) {
 
 func TestALetterWaitsWhileTheIdentityOfItsWriterIsMissing(t *testing.T) {
 	to, posts := answering(t, 200, `{"ids":["1"]}`)
-	p, l := Retrier{mail: t.TempDir()}, waitingFor(to)
+	p, l := Retrier{notify: notice.Print, mail: t.TempDir()}, waitingFor(to)
 	l.Identity = "did:x:gone"
 	putLetter(t, p, l)
 	_, said := wallettest.Printed(t, func() error { p.RetryAll(t.Context(), false); return nil })
@@ -214,7 +215,7 @@ func TestASendSaysThatItWaitsForAnotherCommand(t *testing.T) {
 			}
 			time.AfterFunc(held, other.Unlock)
 			_, said := wallettest.Printed(t, func() error {
-				slot, err := awaitSlot(t.Context(), box, id)
+				slot, err := awaitSlot(t.Context(), box, id, notice.Print)
 				if err == nil {
 					slot.Unlock()
 				}
@@ -227,7 +228,7 @@ func TestASendSaysThatItWaitsForAnotherCommand(t *testing.T) {
 
 func TestAgeAloneEndsNoOpenLetter(t *testing.T) {
 	for state, want := range map[outbox.State]outbox.State{outbox.Started: outbox.Started, outbox.Waiting: outbox.Waiting, outbox.GivenUp: "", outbox.Sent: ""} {
-		p := Retrier{mail: t.TempDir(), offline: true}
+		p := Retrier{notify: notice.Print, mail: t.TempDir(), offline: true}
 		putLetter(t, p, outbox.Letter{State: state, Since: time.Now().AddDate(0, 0, -8), To: "did:x:bob"})
 		p.retry(t.Context(), func(outbox.Letter) bool { return true })
 		if got := statesIn(p); got != want {
@@ -243,7 +244,7 @@ func TestALetterThatAnotherCommandHasChangedIsLeftAlone(t *testing.T) {
 		"its envelope": func(l *outbox.Letter) { l.Draft = false },
 		"its time":     func(l *outbox.Letter) { l.Since = l.Since.Add(time.Hour) },
 	} {
-		p, l := Retrier{mail: t.TempDir()}, outbox.Letter{State: outbox.Waiting, Since: time.Unix(1e9, 0), To: "did:x:bob", Draft: true}
+		p, l := Retrier{notify: notice.Print, mail: t.TempDir()}, outbox.Letter{State: outbox.Waiting, Since: time.Unix(1e9, 0), To: "did:x:bob", Draft: true}
 		listed := putLetter(t, p, l)
 		edit(&l)
 		putLetter(t, p, l)
@@ -257,7 +258,7 @@ func TestALetterThatAnotherCommandHasChangedIsLeftAlone(t *testing.T) {
 
 func TestSendSaysThatALetterWaitsOnlyIfItIsSaved(t *testing.T) {
 	for saves, want := range map[bool]string{true: "the message waits in the outbox", false: "it cannot wait in the outbox"} {
-		p := Retrier{mail: t.TempDir()}
+		p := Retrier{notify: notice.Print, mail: t.TempDir()}
 		slot, err := outbox.In(p.mail).Lock(outbox.ID([32]byte{1}))
 		if err != nil {
 			t.Fatal(err)
@@ -311,7 +312,7 @@ func TestALateLetterDoesNotFollowAFailedTry(t *testing.T) {
 		"more recipients than turns": {maxQueues + 1, maxQueues, false},
 		"two sets of options":        {2, 1, true},
 	} {
-		p := Retrier{mail: t.TempDir(), until: time.Now().Add(-time.Second)}
+		p := Retrier{notify: notice.Print, mail: t.TempDir(), until: time.Now().Add(-time.Second)}
 		theirs := newStandIn(t, relayOff)
 		to, _ := wallettest.SavedIdentity(t, theirs.URL)
 		for i := range tt.letters {

@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
@@ -33,10 +34,10 @@ type letterSender struct {
 
 // newLetterSender returns a letterSender that tries once. self may be nil for an anonymous letter. An anonymous message goes through
 // the sender's relay only on request, because that relay learns who has sent it.
-func newLetterSender(ctx context.Context, options outbox.Options, self *identity.Identity, w cli.Warnings) letterSender {
+func newLetterSender(ctx context.Context, options outbox.Options, self *identity.Identity, notify notice.Func) letterSender {
 	options = withTorsocks(options)
 	sender := transport.Sender{Network: networkOf(options), Identity: self, Own: options.Own, Via: options.Via, Private: options.Private, Tag: options.Tag, Persona: options.Persona}
-	sender.Warnings = w
+	sender.Notify = notify
 	if options.Anonymous {
 		sender.Network = sender.Apart()
 	} else if len(options.Own) > 0 && options.Via == "" && options.Socks == "" && options.Tag == "" {
@@ -110,7 +111,7 @@ func (c letterSender) encrypt(d Draft, to did.Party, parts []outbox.Part) ([]byt
 	if c.options.Anonymous {
 		return didcrypt.Encrypt(m, nil, to, d.earlier)
 	}
-	secret, err := wallet.PublishedSecret(c.Identity, c.lookup, c.Warnings)
+	secret, err := wallet.PublishedSecret(c.Identity, c.lookup, c.Notify)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -286,7 +287,7 @@ func (c letterSender) forLookup(ctx context.Context, p Retrier, to did.ID) lette
 	}
 	for _, e := range p.entries() {
 		if e.IsOpen() && e.Options.Torsocks && e.To == to {
-			return newLetterSender(ctx, withTorOf(e.Options, c.options), c.Identity, c.Warnings)
+			return newLetterSender(ctx, withTorOf(e.Options, c.options), c.Identity, c.Notify)
 		}
 	}
 	return c
@@ -304,6 +305,6 @@ func (o *outgoing) keepTor(ctx context.Context, p Retrier) {
 	if !o.earlier.IsOpen() || !o.earlier.Options.Torsocks || o.options.Socks != "" {
 		return
 	}
-	o.Warnings.Tell("this message was written under torsocks, and keeps Tor; to send it without Tor, first run: %s", p.cancelCommand(o.at))
+	o.Notify.Tell("this message was written under torsocks, and keeps Tor; to send it without Tor, first run: %s", p.cancelCommand(o.at))
 	o.changeOptions(ctx, withTorOf(o.earlier.Options, o.options), o.Identity)
 }

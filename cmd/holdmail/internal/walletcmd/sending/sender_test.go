@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/tests/porttest"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
@@ -226,7 +227,7 @@ func TestUnderTorsocksNoRelayStandsInForTor(t *testing.T) {
 func TestTorsocksEndsNoLetter(t *testing.T) {
 	useTorsocks(t)
 	to, _ := wallettest.SavedIdentity(t, farEndpoint)
-	p, l := Retrier{mail: t.TempDir()}, waitingFor(to.DID())
+	p, l := Retrier{notify: notice.Print, mail: t.TempDir()}, waitingFor(to.DID())
 	l.Since = time.Now().Add(-outbox.TTL - time.Hour)
 	putLetter(t, p, l)
 	_, said := wallettest.Printed(t, func() error { p.RetryAll(t.Context(), false); return nil })

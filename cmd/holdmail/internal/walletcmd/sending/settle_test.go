@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
@@ -32,7 +33,7 @@ func TestOnlyALargeLetterThatIsRefusedForNowPauses(t *testing.T) {
 		{"the relay is off", 502, largeLetterBytes, 3},
 	} {
 		to, posts := answering(t, tt.status, "")
-		p := Retrier{mail: t.TempDir()}
+		p := Retrier{notify: notice.Print, mail: t.TempDir()}
 		slot, err := outbox.In(p.mail).Lock(outbox.ID([32]byte{1}))
 		if err != nil {
 			t.Fatal(err)
@@ -212,7 +213,7 @@ func newSend(t *testing.T, own, theirs string) Send {
 	s := Send{To: string(to.DID()), Text: new(strings.Repeat("x, x", largeLetterBytes*3/16))} // One long word would be slow to tell from a link.
 	_, s.Identity = wallettest.SavedIdentity(t, own)
 	s.Mail = t.TempDir()
-	s.Private = true
+	s.Private, s.Notify = true, notice.Print
 	return s
 }
 

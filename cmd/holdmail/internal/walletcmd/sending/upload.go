@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
@@ -42,7 +43,7 @@ func isLost(err error) bool { return isUseless(err) || errors.Is(err, errTooLate
 type uploader struct {
 	*parcel
 	*outbox.Upload
-	task cli.Task
+	task *notice.Task
 	// end ends the upload at all relays.
 	end context.CancelCauseFunc
 	// command ends only with the command. The post of the letter is not broken off otherwise, so that its outcome is known.
@@ -72,9 +73,9 @@ func (p *parcel) upload(command context.Context) try {
 		}
 	})
 	defer p.retrier.letOvertake(command, entry{Letter: p.letter})()
-	u.task = cli.ShowTask(ctx, "sending", u.Bytes)
+	u.task = p.Notify.Begin("sending", u.Bytes)
 	defer u.task.End()
-	u.task.Show("sending", u.Uploaded())
+	u.task.Move("sending", u.Uploaded())
 	defer u.saveProgress()
 
 	routes := slices.Clone(p.party.Routes)
@@ -139,7 +140,7 @@ func (u *uploader) patiently(ctx context.Context, route did.Route, post func() e
 			if !u.isPatient || !transport.FailureIn(last.err).RateLimited || waited >= maxRateLimitWait {
 				return last.err
 			}
-			u.task.Show("waiting for the relay's rate limit", u.BytesIn(u.Progress[route.URI].Parts))
+			u.task.Move("waiting for the relay's rate limit", u.BytesIn(u.Progress[route.URI].Parts))
 			if err := transport.Sleep(ctx, rateLimitPause); err != nil {
 				return err
 			}

@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
@@ -480,6 +481,8 @@ func TestHowLongAnEnvelopeOfAnUploadIsRepeated(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			tt.p.Pause = func(ctx context.Context, d time.Duration, _ error) error { return transport.Sleep(ctx, d) }
 			u := uploader{parcel: &tt.p, Upload: &outbox.Upload{Parts: []outbox.Part{{Size: 1}}}}
+			u.task = notice.Func(notice.Print).Begin("sending", 1)
+			defer u.task.End()
 			var posts atomic.Int32
 			start := time.Now()
 			got := u.patiently(t.Context(), did.Route{}, func() error {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 )
@@ -39,9 +40,9 @@ func (d delay) String() string {
 // WarnOfWaiting names the letters that still wait, for a command that ends. It tries none.
 func (p Retrier) WarnOfWaiting() {
 	cause := errors.New("nothing is sent while no command runs; for another attempt, run: " + p.sendCommand())
-	queues, _ := p.pruneAndQueueEntries(p.entries()) // the command has printed the other warnings
+	queues, _ := p.pruneAndQueueEntries(p.entries()) // the command has given the other warnings
 	for _, q := range queues {
-		delay{left: q, cause: cause}.warn()
+		delay{left: q, cause: cause}.warn(p.notify)
 	}
 }
 
@@ -110,19 +111,21 @@ func (p Retrier) outboxFlag() string {
 
 // outage collects the letters that wait because Tor or another proxy is down, so that a command warns of them once.
 type outage struct {
+	notify notice.Func
+
 	mu      sync.Mutex // guards the rest
 	waiting []delay
 	late    []delay // letters skipped at the --retry deadline, perhaps because of the outage
 	warned  bool
 }
 
-// withOutage returns a Retrier that collects proxy failures, and a function that prints one warning for them. If p already
+// withOutage returns a Retrier that collects proxy failures, and a function that gives one warning for them. If p already
 // collects them, the function does nothing, and the outer caller warns.
 func (p Retrier) withOutage() (_ Retrier, tell func()) {
 	if p.outage != nil {
 		return p, func() {}
 	}
-	p.outage = new(outage)
+	p.outage = &outage{notify: p.notify}
 	return p, p.outage.warn
 }
 
@@ -135,10 +138,10 @@ func (o *outage) report(left queue) {
 	kept := delayOf(slices.DeleteFunc(slices.Clone(left), func(e entry) bool { return !isKept(e) }))
 	isDown := slices.ContainsFunc(left, entry.waitsForProxy)
 	if !isDown && len(kept.left) < len(left) {
-		delayOf(left).warn()
+		delayOf(left).warn(o.notify)
 		return
 	}
-	delayOf(slices.DeleteFunc(slices.Clone(left), isKept)).warn()
+	delayOf(slices.DeleteFunc(slices.Clone(left), isKept)).warn(o.notify)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if isDown {
@@ -156,13 +159,13 @@ func (o *outage) warn() {
 	o.waiting, o.late = nil, nil
 	if len(waiting) == 0 {
 		for _, d := range late {
-			d.warn()
+			d.warn(o.notify)
 		}
 		return
 	}
 	if !o.warned {
 		o.warned = true
-		cli.Warn("%s", outageText(slices.Concat(waiting, late)))
+		o.notify.Give(notice.Waiting, "%s", outageText(slices.Concat(waiting, late)))
 	}
 }
 

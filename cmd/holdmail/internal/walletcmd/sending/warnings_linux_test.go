@@ -12,13 +12,16 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
 func TestAPersonAtATerminalIsToldWhatSendWaitsFor(t *testing.T) {
-	wait := func() error { return pause(t.Context(), time.Millisecond, errors.New("the relay is off")) }
+	var w Writer
+	w.Notify = notice.Print
+	wait := func() error { return w.pause(t.Context(), time.Millisecond, errors.New("the relay is off")) }
 	wallettest.WantSaid(t, wallettest.AtTerminal(t, 80, "", wait), "the relay is off; retrying in 1ms")
 	_, logged := wallettest.Printed(t, wait)
 	wallettest.WantSaid(t, logged, "")
@@ -49,7 +52,7 @@ func TestASentLetterThatStaysInTheOutboxIsNamed(t *testing.T) {
 }
 
 func TestAnExpiredLetterThatCannotBeRemovedIsNamed(t *testing.T) {
-	p := Retrier{mail: t.TempDir()}
+	p := Retrier{notify: notice.Print, mail: t.TempDir()}
 	e := putLetter(t, p, outbox.Letter{State: outbox.Sent, Since: time.Now().AddDate(0, 0, -8), To: "did:x:bob"})
 	wallettest.WantError(t, os.Mkdir(filepath.Join(string(e.box), e.ID+".lock"), 0o700), "")
 	_, said := wallettest.Printed(t, func() error { p.RetryAll(t.Context(), false); return nil })
@@ -78,7 +81,7 @@ func TestOnAFullDiskTheCopyMakesRoomForItsLetter(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o.at = entry{Letter: outbox.Letter{ID: outbox.ID([32]byte{1})}, box: outbox.In(p.Mail)}
+	o.at = entry{Letter: outbox.Letter{ID: outbox.ID([32]byte{1})}, box: outbox.In(p.Mail), notify: notice.Print}
 	o.keepCopy()
 	for _, step := range []struct {
 		err     error
@@ -94,7 +97,7 @@ func TestOnAFullDiskTheCopyMakesRoomForItsLetter(t *testing.T) {
 }
 
 func TestOnlyAPersonIsRemindedOfLettersThatWereGivenUp(t *testing.T) {
-	p := Retrier{mail: t.TempDir()}
+	p := Retrier{notify: notice.Print, mail: t.TempDir()}
 	read := func() string {
 		_, said := wallettest.Printed(t, func() error { p.RetryAll(t.Context(), true); return nil })
 		return said

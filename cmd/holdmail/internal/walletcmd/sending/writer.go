@@ -4,7 +4,7 @@
 // A letter is a message with its delivery state. A repeat is a send, without --again, of the same content and labels as
 // the newest message to that recipient while no relay has confirmed it, or as one that was interrupted. docs/dev/wallet.md
 // follows a send from its arguments to its exit code, and lists a letter's states. The package fetches no mail, and reads
-// neither arguments nor standard input.
+// neither arguments nor standard input. It prints nothing: the front gets each warning through the Notify of its flags.
 package sending
 
 import (
@@ -13,7 +13,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
@@ -23,7 +22,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/sent"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
@@ -80,7 +79,7 @@ func (f DeliveryFlags) Validate() error {
 // Writer sends drafts as its flags say. It is safe for concurrent use.
 type Writer struct{ LetterFlags }
 
-// Send sends the draft that compose returns, and prints one line once the recipient's relay has it. It also tries the
+// Send sends the draft that compose returns, and gives a notice.Sent once the recipient's relay has it. It also tries the
 // letters in the outbox again. It looks the recipient up first, so that nobody writes a message that cannot be sent.
 func (w Writer) Send(ctx context.Context, to contacts.Contact, compose func() (Draft, error)) error {
 	o, err := w.address(ctx, to)
@@ -151,11 +150,11 @@ func (w Writer) address(ctx context.Context, to contacts.Contact) (*outgoing, er
 	}
 	o := &outgoing{parcel: parcel{letterSender: c, isPatient: true, retry: time.Duration(w.Retry) * time.Second}, to: to, noOutbox: w.NoOutbox, noCopy: w.NoCopy}
 	if o.book, err = w.ReadBook(); err != nil && len(o.book.List) > 0 { // an unreadable contact list was already reported by Writer.Recipient
-		w.Warnings.Warn("%v", err)
+		w.Notify.Warn("%v", err)
 	}
-	w.RemindOfMove(to, w.Warnings)
+	w.RemindOfMove(to, w.Notify)
 	if left, ok := o.book.ByFormer(to.DID); ok {
-		w.Warnings.Warn("the message goes to a former DID of %s, and not to the present one", left.Name)
+		w.Notify.Warn("the message goes to a former DID of %s, and not to the present one", left.Name)
 	}
 	start := time.Now()
 	o.party, o.errLookup = c.forLookup(ctx, NewRetrier(w.CorrespondentFlags), to.DID).partyOf(to.DID)
@@ -174,7 +173,7 @@ func warnOfLoopback(sender transport.Sender, to did.ID) {
 	isHere := func(address string) bool { return cli.IsThisMachine(cli.HostOf(address)) }
 	theirs := wallet.EndpointsIn(to)
 	if len(theirs) > 0 && isHere(theirs[0]) && !sender.Private && len(sender.Own) > 0 && !isHere(sender.Own[0]) {
-		sender.Warnings.Warn("the relay in this DID is %s, so the message has not left this machine: a friend elsewhere must give you another DID", terminal.Line(theirs[0]))
+		sender.Notify.Warn("the relay in this DID is %s, so the message has not left this machine: a friend elsewhere must give you another DID", terminal.Line(theirs[0]))
 	}
 }
 
@@ -197,9 +196,9 @@ func (w Writer) letterSender(ctx context.Context, to contacts.Contact) (letterSe
 		}
 		options.Via = via.String()
 	}
-	c := newLetterSender(ctx, options, self, w.Warnings)
+	c := newLetterSender(ctx, options, self, w.Notify)
 	c.Until = time.Now().Add(time.Duration(w.Retry) * time.Second)
-	c.Pause = pause
+	c.Pause = w.pause
 	return c, nil
 }
 
@@ -208,7 +207,7 @@ func (w Writer) self() (*identity.Identity, error) {
 	if !w.Anonymous {
 		return w.openSender()
 	}
-	self, err := wallet.OpenIdentity(w.Identity)
+	self, err := wallet.OpenIdentity(w.Identity, w.Notify)
 	if errors.Is(err, fs.ErrNotExist) && w.Identity == "" && w.Via == "" {
 		return nil, nil
 	}
@@ -217,11 +216,11 @@ func (w Writer) self() (*identity.Identity, error) {
 
 // openSender is like wallet.OpenAddress. Its error names --anonymous where that flag would help.
 func (w Writer) openSender() (*identity.Identity, error) {
-	sender, err := wallet.OpenAddress(w.Identity)
+	sender, err := wallet.OpenAddress(w.Identity, w.Notify)
 	if err == nil {
 		return sender, nil
 	}
-	switch _, cause := wallet.OpenIdentity(w.Identity); {
+	switch _, cause := wallet.OpenIdentity(w.Identity, w.Notify); {
 	case cause == nil, errors.Is(cause, fs.ErrNotExist) && w.Identity == "":
 		err = fmt.Errorf("%w; or send with --anonymous, which names no sender", err)
 	case errors.Is(cause, fs.ErrNotExist):
@@ -230,13 +229,9 @@ func (w Writer) openSender() (*identity.Identity, error) {
 	return nil, err
 }
 
-// pause waits before a retry, and prints the reason if standard error is a terminal.
-func pause(ctx context.Context, d time.Duration, why error) error {
-	if cli.IsTerminal(os.Stderr) {
-		show := cli.HideTransfers()
-		fmt.Fprintf(os.Stderr, "%s; retrying in %v\n", displayname.Text(why.Error()), d)
-		show()
-	}
+// pause tells the front the reason for a retry, and waits before it.
+func (w Writer) pause(ctx context.Context, d time.Duration, why error) error {
+	w.Notify.Give(notice.Pause, "%v; retrying in %v", why, d)
 	return transport.Sleep(ctx, d)
 }
 

@@ -19,10 +19,10 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/outbox"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallet"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
@@ -48,7 +48,7 @@ func TestRecipientOfSend(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			var w Writer
-			w.Contacts = tt.file
+			w.Contacts, w.Notify = tt.file, notice.Print
 			var got contacts.Contact
 			var err error
 			_, said := wallettest.Printed(t, func() error { got, err = w.Recipient(tt.to); return nil })
@@ -165,6 +165,7 @@ const deadRelay = "http://127.0.0.1:1/didcomm"
 func newUser(t *testing.T, endpoint string) (u user) {
 	_, u.Identity = wallettest.SavedIdentity(t, endpoint)
 	u.Contacts = filepath.Join(t.TempDir(), "contacts")
+	u.Notify = notice.Print
 	return u
 }
 
@@ -232,7 +233,12 @@ func TestAReplyGoesToTheSenderInTheThread(t *testing.T) {
 	} {
 		u.receive(t, ben, tt.id, tt.thread, true)
 		var said string
-		u.Warnings.Keep = func(text string, _ bool) { said += text }
+		u.Notify = func(n notice.Notice) error {
+			if n.Kind == notice.Warning {
+				said += n.Text
+			}
+			return nil
+		}
 		wallettest.WantError(t, u.reply(t, i+1), "")
 		wallettest.WantSaid(t, said, tt.warning)
 		if got := ben.take(t, 1)[0].Thread; got != tt.want {
@@ -269,7 +275,7 @@ func TestALetterWithoutAThreadKeepsItsID(t *testing.T) {
 func TestASealedDraftKeepsItsHeaders(t *testing.T) {
 	ben := newFriend(t)
 	to, _ := ben.DID().Party()
-	c := newLetterSender(t.Context(), outbox.Options{}, newUser(t, deadRelay).self(t), cli.Warnings{})
+	c := newLetterSender(t.Context(), outbox.Options{}, newUser(t, deadRelay).self(t), notice.Print)
 	sealed, err := c.seal(Draft{id: "1", Thread: "2", fromPrior: "a.b.c", Text: "hi"})
 	wallettest.WantError(t, err, "")
 	d, err := c.unseal(sealed)
@@ -281,3 +287,5 @@ func TestASealedDraftKeepsItsHeaders(t *testing.T) {
 		t.Errorf("got %+v, %v; want a proved message with the headers of its draft", opened, err)
 	}
 }
+
+func TestOnlyTheFrontPrints(t *testing.T) { wallettest.WantNoPrinting(t) }

@@ -118,7 +118,7 @@ func (d Directory) ask(ctx context.Context, address string, id did.ID, answer *l
 	if rule := d.RuleFor(address); rule.OnlyTor && d.socks == "" && isPlainOutside(address) {
 		const why = "since an exit of Tor could forge a key in plain http: use https"
 		if !rule.Torsocks {
-			d.Warnings.Warn("%s is called without Tor and learns your IP address, %s", address, why)
+			d.Notify.Warn("%s is called without Tor and learns your IP address, %s", address, why)
 			d.onlyOnion = false
 		} else if d.dialer(address).TakesTor(ctx, net.JoinHostPort(cli.HostOf(address), "80")) && !d.IsHere(ctx, address) {
 			return did.Party{}, errors.New("torsocks has asked for Tor, and the node is not asked that way, " + why)

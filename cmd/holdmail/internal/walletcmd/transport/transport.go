@@ -21,6 +21,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 )
 
 // askTimeout is how long the relay of this machine may take to report its endpoint.
@@ -28,7 +29,7 @@ const askTimeout = 10 * time.Second
 
 // Network says how this machine reaches relays.
 type Network struct {
-	Warnings cli.Warnings
+	Notify notice.Func // gets the warnings; NewNetwork sets it to notice.Print
 
 	socks     string        // for all relays outside the user's network; may be ""
 	settings  config.Config // as installed.OutboundSettings returns them
@@ -42,7 +43,7 @@ type Network struct {
 // NewNetwork returns the network of this machine. socks is the proxy that the user has chosen, or "".
 func NewNetwork(socks string) Network {
 	settings, found := installed.OutboundSettings()
-	return Network{socks: socks, settings: settings, hasRelay: found, natBlocks: outgoing.NewNATProbe()}
+	return Network{Notify: notice.Print, socks: socks, settings: settings, hasRelay: found, natBlocks: outgoing.NewNATProbe()}
 }
 
 // Relay returns a client for a relay that the user has chosen. If address is a public name of this machine's relay, the
@@ -56,7 +57,7 @@ func (n Network) Relay(ctx context.Context, address string) (*client.Client, err
 			local = main
 		} else if main != "" && !n.answers(ctx, address) {
 			local = main
-			n.Warnings.Warn("no relay answers at %s, so the relay of this machine is asked in its place; %s", address, earlierDomainAdvice)
+			n.Notify.Warn("no relay answers at %s, so the relay of this machine is asked in its place; %s", address, earlierDomainAdvice)
 		}
 		if relay := n.here(ctx, local); relay != nil {
 			return relay, nil

@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/transport"
 )
 
@@ -73,7 +74,7 @@ func ClientOf(ctx context.Context, owner *identity.Identity, relay cli.RelayFlag
 }
 
 // OpenAddress is like OpenIdentity for the commands that need an encryption key.
-func OpenAddress(path string) (*identity.Identity, error) {
+func OpenAddress(path string, notify notice.Func) (*identity.Identity, error) {
 	file, err := IdentityFile(path)
 	if err := cmp.Or(err, CheckSudo(path)); err != nil {
 		return nil, err
@@ -82,7 +83,7 @@ func OpenAddress(path string) (*identity.Identity, error) {
 		return nil, fmt.Errorf("%s does not exist: if you had an identity before, \"holdmail identity import --relay URL\" recovers it from its phrase; "+
 			"otherwise \"holdmail identity new --relay URL\" creates an identity", file)
 	}
-	owner, err := OpenIdentity(file)
+	owner, err := OpenIdentity(file, notify)
 	if err != nil || owner.AgreementKey() != nil {
 		return owner, err
 	}

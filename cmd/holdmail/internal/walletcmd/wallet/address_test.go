@@ -9,8 +9,8 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/wallettest"
 )
 
@@ -49,7 +49,7 @@ func TestOpenAddress(t *testing.T) {
 		{"no file", filepath.Join(t.TempDir(), "missing.json"), "missing.json does not exist"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			_, err := OpenAddress(tt.file)
+			_, err := OpenAddress(tt.file, notice.Print)
 			wallettest.WantError(t, err, tt.want)
 		})
 	}
@@ -84,7 +84,7 @@ func TestAnArchonIdentityThatCannotBeLookedUpSendsWithAWarning(t *testing.T) {
 	}
 	var secret didcrypt.Secret
 	_, said := wallettest.Printed(t, func() (err error) {
-		secret, err = PublishedSecret(owner, func(did.ID) (did.Party, error) { return did.Party{}, errors.New("the node is down") }, cli.Warnings{})
+		secret, err = PublishedSecret(owner, func(did.ID) (did.Party, error) { return did.Party{}, errors.New("the node is down") }, notice.Print)
 		return err
 	})
 	wallettest.WantSaid(t, said, "the message will not open if an older Archon wallet has published your key")

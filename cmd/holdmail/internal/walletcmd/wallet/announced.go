@@ -5,8 +5,8 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/terminal"
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 )
 
 // MoveAdvice says what to do about the new DID that a contact has announced. It ends with a command, which flags may follow.
@@ -16,7 +16,7 @@ func MoveAdvice(c contacts.Contact, next did.ID) string {
 }
 
 // RemindOfMove warns if a contact has announced a new address, and the user has not decided on it.
-func (f ContactsFlag) RemindOfMove(c contacts.Contact, w cli.Warnings) {
+func (f ContactsFlag) RemindOfMove(c contacts.Contact, notify notice.Func) {
 	file, err := f.ContactsFile()
 	next, ok := contacts.Announced(file, c)
 	if err != nil || !ok || c.Name == "" {
@@ -26,9 +26,9 @@ func (f ContactsFlag) RemindOfMove(c contacts.Contact, w cli.Warnings) {
 	if f.Contacts != "" {
 		flags = " --contacts " + terminal.ShellWord(f.Contacts)
 	}
-	w.Warn("%s has announced a new address, and your contact still has the old one. %s%s", c.Name, MoveAdvice(c, next), flags)
+	notify.Warn("%s has announced a new address, and your contact still has the old one. %s%s", c.Name, MoveAdvice(c, next), flags)
 	if c.Private {
 		flags += " --private"
 	}
-	w.Tell("to keep the old address and end this warning, run: holdmail contact add %s %s%s", terminal.ShellWord(c.Name), terminal.ShellWord(string(c.DID)), flags)
+	notify.Tell("to keep the old address and end this warning, run: holdmail contact add %s %s%s", terminal.ShellWord(c.Name), terminal.ShellWord(string(c.DID)), flags)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/contacts"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/didcrypt"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/inbox"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 )
 
 // FrugalGC is the garbage collector's percentage in send and read, where each layer of encoding leaves a copy of a message.
@@ -29,7 +30,8 @@ type CorrespondentFlags struct {
 	Gatekeeper string `placeholder:"URL" relay:"" help:"Only for DIDs that begin with did:cid: the server (Archon node) that looks up their keys. The default is the node that your relay uses."`
 	Private    bool   `help:"Allow calls to an address in your own network or on this machine, if somebody's DID names one."`
 
-	Warnings cli.Warnings `kong:"-"`
+	// Notify gets the warnings, the news and the progress. A front must set it before it calls sending or receiving.
+	Notify notice.Func `kong:"-"`
 }
 
 // Validate returns an error for a flag with a wrong value.
@@ -71,14 +73,14 @@ func SecretsOf(owner *identity.Identity) []didcrypt.Secret {
 }
 
 // PublishedSecret returns the key of an identity that its recipients will find in its document.
-func PublishedSecret(owner *identity.Identity, lookup didcrypt.Lookup, w cli.Warnings) (didcrypt.Secret, error) {
+func PublishedSecret(owner *identity.Identity, lookup didcrypt.Lookup, notify notice.Func) (didcrypt.Secret, error) {
 	secrets := SecretsOf(owner)
 	if len(secrets) == 1 {
 		return secrets[0], nil
 	}
 	party, err := lookup(owner.DID())
 	if err != nil {
-		w.Warn("the message will not open if an older Archon wallet has published your key, and your DID cannot be looked up: %v", err)
+		notify.Warn("the message will not open if an older Archon wallet has published your key, and your DID cannot be looked up: %v", err)
 		return secrets[0], nil
 	}
 	published, _ := party.AgreementKey(owner.KeyID())

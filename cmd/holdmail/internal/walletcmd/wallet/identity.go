@@ -15,10 +15,11 @@ import (
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/displayname"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/paths"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 )
 
 // OpenIdentity opens the identity file at path, or the default file if path is "".
-func OpenIdentity(path string) (*identity.Identity, error) {
+func OpenIdentity(path string, notify notice.Func) (*identity.Identity, error) {
 	file, err := IdentityFile(path)
 	if err := cmp.Or(err, CheckSudo(path)); err != nil {
 		return nil, err
@@ -28,8 +29,7 @@ func OpenIdentity(path string) (*identity.Identity, error) {
 		err = fmt.Errorf("%w: holdmail identity import recovers an identity, and holdmail identity new creates it", err)
 	}
 	if err == nil {
-		cli.WarnOfGroup(file)
-		warnOfTypos(file, opened)
+		warnOfFile(file, opened, notify)
 	}
 	return opened, err
 }
@@ -54,14 +54,17 @@ func WarnOfSudo(named string) {
 	}
 }
 
-// warnOfTypos prints a warning for each mistyped DID and URL in an identity file.
-func warnOfTypos(file string, i *identity.Identity) {
+// warnOfFile warns if an identity file is open to a group, and of each mistyped DID and URL in it.
+func warnOfFile(file string, i *identity.Identity, notify notice.Func) {
+	if text := cli.GroupWarning(file); text != "" {
+		notify.Give(notice.IdentityFile, "%s", text)
+	}
 	if err := i.DID().CheckForm(); err != nil {
-		cli.Warn("%s: %v", file, err)
+		notify.Give(notice.IdentityFile, "%s: %v", file, err)
 	}
 	for _, relay := range i.Relays() {
 		if err := config.CheckURL(relay); err != nil {
-			cli.Warn("%s: the relay %s is mistyped: %v", file, displayname.Quote(relay), err)
+			notify.Give(notice.IdentityFile, "%s: the relay %s is mistyped: %v", file, displayname.Quote(relay), err)
 		}
 	}
 }

@@ -71,7 +71,7 @@ func OfflineOpener(owner *identity.Identity, folder inbox.Inbox, book contacts.B
 // ProvedLetter returns the message that read has printed with a number, or an error if its sender is not proved. It
 // uses no network, and saves nothing.
 func (f CorrespondentFlags) ProvedLetter(number Number) (letter.Letter, error) {
-	owner, err := OpenAddress(f.Identity)
+	owner, err := OpenAddress(f.Identity, f.Notify)
 	if err != nil {
 		return letter.Letter{}, err
 	}

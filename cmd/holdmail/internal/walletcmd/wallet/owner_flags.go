@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/pickup"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
+	"github.com/holdmail/holdmail/cmd/holdmail/internal/walletcmd/notice"
 )
 
 // OwnerFlags are the flags of all commands that read the mailbox of an identity.
@@ -50,7 +51,7 @@ func CheckAudience(audience *string) error {
 // Open returns a Pickup for the mailbox of the identity at the relay of f.URL. Without a URL it
 // is the identity's first relay, or else the one on this machine. The caller sets the Store.
 func (f OwnerFlags) Open(ctx context.Context) (pickup.Pickup, error) {
-	owner, err := OpenIdentity(f.Identity)
+	owner, err := OpenIdentity(f.Identity, notice.Print)
 	if err != nil {
 		return pickup.Pickup{}, err
 	}
