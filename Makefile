@@ -44,25 +44,25 @@ bench:
 # model of an SD card, which needs root, FUSE and loop devices. Nothing else should run on the machine meanwhile.
 compare:
 	HOLDMAIL_E2E_OLD=$(or $(realpath $(OLD)),$(OLD),HEAD) HOLDMAIL_E2E_NEW=$(or $(realpath $(NEW)),$(NEW)) HOLDMAIL_E2E_ROUNDS=$(ROUNDS) \
-	$(GO) test -tags slow,load -run 'TestCompare/$(ROWS)' -count 1 -timeout 2h -v ./cmd/holdmail/e2e
+	$(GO) test -tags slow,load -run 'TestCompare/$(ROWS)' -count 1 -timeout 2h -v ./appliance/internal/tests/e2e
 
 # How much mail passes through one, two and three relays on one Redis server, as tables for
 # the documentation. Nothing else should run on the machine meanwhile. MESSAGES=5000 is for
 # a first look.
 load:
-	HOLDMAIL_E2E_LOAD=$(or $(MESSAGES),200000) $(GO) test -tags slow,load -run TestLoadReport -count 1 -timeout 6h -v ./cmd/holdmail/e2e
+	HOLDMAIL_E2E_LOAD=$(or $(MESSAGES),200000) $(GO) test -tags slow,load -run TestLoadReport -count 1 -timeout 6h -v ./appliance/internal/tests/e2e
 
 # A mixed load on the built program for an hour, or as long as HOURS=8 or MINUTES=20 says, while the program is killed,
 # its disk is full, its clock is wrong and so on. It prints the figures and draws the chart in docs/dev/performance.md.
 # SEED=1 repeats the events of another run.
 soak:
 	HOLDMAIL_E2E_SOAK=$(if $(MINUTES),$(MINUTES)m,$(or $(HOURS),1)h) RAPID_SEED=$(or $(SEED),$(shell date +%s)) \
-	HOLDMAIL_E2E_CHART=$(CURDIR)/docs/images/soak.svg $(GO) test -tags slow,long -run TestSoak -count 1 -timeout 0 -v ./cmd/holdmail/e2e
+	HOLDMAIL_E2E_CHART=$(CURDIR)/docs/images/soak.svg $(GO) test -tags slow,long -run TestSoak -count 1 -timeout 0 -v ./appliance/internal/tests/e2e
 
 # Cuts the power of a relay under load again and again, and checks its mail after each cut.
 powercuts:
 	sh .ci/prepare
-	HOLDMAIL_E2E_CUTS=$(or $(CUTS),1000) $(GO) test -tags slow -run 'TestPowerCuts$$' -count 1 -timeout 6h -v ./cmd/holdmail/e2e
+	HOLDMAIL_E2E_CUTS=$(or $(CUTS),1000) $(GO) test -tags slow -run 'TestPowerCuts$$' -count 1 -timeout 6h -v ./appliance/internal/tests/e2e
 
 # The checks that a change must pass.
 check:

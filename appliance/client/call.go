@@ -16,9 +16,9 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/client/idle"
-	"github.com/holdmail/holdmail/appliance/internal/base/earlyanswer"
-	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
+	"github.com/holdmail/holdmail/appliance/internal/network/earlyanswer"
+	"github.com/holdmail/holdmail/appliance/internal/network/idle"
 )
 
 // request is one call.

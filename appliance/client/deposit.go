@@ -15,8 +15,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
-	"github.com/holdmail/holdmail/appliance/client/idle"
-	"github.com/holdmail/holdmail/appliance/internal/posting"
+	"github.com/holdmail/holdmail/appliance/internal/network/idle"
+	"github.com/holdmail/holdmail/appliance/internal/network/posting"
 )
 
 // envelopeType is the media type of an encrypted envelope.

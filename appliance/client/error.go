@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
-	"github.com/holdmail/holdmail/appliance/internal/base/retryafter"
-	"github.com/holdmail/holdmail/appliance/internal/posting"
-	"github.com/holdmail/holdmail/appliance/internal/verdict"
-	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
+	"github.com/holdmail/holdmail/appliance/internal/network/posting"
+	"github.com/holdmail/holdmail/appliance/internal/network/retryafter"
+	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 )
 
 // errNotRelay means that something other than a relay answered.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/status"
-	"github.com/holdmail/holdmail/appliance/terminal"
 )
 
 // PolicyRecord is the delivery policy of a DID or of one of its personas, with its constraints.

@@ -12,13 +12,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdmail/holdmail/appliance/api"
-	"github.com/holdmail/holdmail/appliance/api/didcomm"
-	"github.com/holdmail/holdmail/appliance/auth"
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/network/resolve"
+	"github.com/holdmail/holdmail/appliance/internal/relay/api"
+	"github.com/holdmail/holdmail/appliance/internal/relay/api/didcomm"
+	"github.com/holdmail/holdmail/appliance/internal/relay/auth"
 	"github.com/holdmail/holdmail/appliance/policy"
-	"github.com/holdmail/holdmail/appliance/resolve"
 	"github.com/holdmail/holdmail/ratelimit"
 	"github.com/holdmail/holdmail/storage"
 )

@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/auth"
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/resolve"
+	"github.com/holdmail/holdmail/appliance/internal/network/resolve"
+	"github.com/holdmail/holdmail/appliance/internal/relay/auth"
 	"github.com/holdmail/holdmail/ratelimit/quota"
 )
 

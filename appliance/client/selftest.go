@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
-	"github.com/holdmail/holdmail/appliance/client/idle"
-	"github.com/holdmail/holdmail/appliance/internal/posting"
+	"github.com/holdmail/holdmail/appliance/internal/network/idle"
+	"github.com/holdmail/holdmail/appliance/internal/network/posting"
 )
 
 const (

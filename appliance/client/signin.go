@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/internal/posting"
-	"github.com/holdmail/holdmail/appliance/internal/verdict"
+	"github.com/holdmail/holdmail/appliance/internal/network/posting"
+	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 

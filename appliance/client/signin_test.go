@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/internal/posting"
+	"github.com/holdmail/holdmail/appliance/internal/network/posting"
 )
 
 func TestARefusedDIDNamesItsRemedy(t *testing.T) {

@@ -11,11 +11,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookage"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
+	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/engineinfo"
 )
 

@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/base/onion"
 	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
-	"github.com/holdmail/holdmail/appliance/onion"
 	"github.com/holdmail/holdmail/storage/engineinfo"
 )
 

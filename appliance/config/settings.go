@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/ingress/source"
+	"github.com/holdmail/holdmail/appliance/internal/network/source"
 )
 
 // setting is one row of the table. It can be set by an environment variable and by a flag of

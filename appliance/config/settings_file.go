@@ -10,8 +10,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
+	"github.com/holdmail/holdmail/storage/durable"
 )
 
 // File is a file with lines of the form NAME=value, such as holdmail.env. It has the syntax of systemd's

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/durable"
-	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
+	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/engineinfo"
 )
 

@@ -9,7 +9,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/internal/watch/phrase"
+	"github.com/holdmail/holdmail/appliance/internal/base/phrase"
 )
 
 // proxies returns the SOCKS proxies to try for a host, in order. One that the user has named is the only one.

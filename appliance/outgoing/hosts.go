@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/holdmail/holdmail/appliance/ipaddr"
-	"github.com/holdmail/holdmail/appliance/onion"
+	"github.com/holdmail/holdmail/appliance/internal/base/ipaddr"
+	"github.com/holdmail/holdmail/appliance/internal/base/onion"
 )
 
 // AllowDirect is the advice for a call that goes through Tor only because of Rule.OnlyTor. The remedy that keeps the IP

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/ipaddr"
+	"github.com/holdmail/holdmail/appliance/internal/base/ipaddr"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"net"
 	"net/netip"
 
-	"github.com/holdmail/holdmail/appliance/ipaddr"
+	"github.com/holdmail/holdmail/appliance/internal/base/ipaddr"
 )
 
 // isOwn reports whether a connection to a stays on the local network. 6to4 and Teredo addresses do not count as public,

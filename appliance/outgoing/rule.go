@@ -15,8 +15,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/ipaddr"
-	"github.com/holdmail/holdmail/appliance/onion"
+	"github.com/holdmail/holdmail/appliance/internal/base/ipaddr"
+	"github.com/holdmail/holdmail/appliance/internal/base/onion"
 )
 
 // TorTimeout is how long Tor may take for a connection. A slow onion service needs most of a minute, and Tor itself waits

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/ipaddr"
-	"github.com/holdmail/holdmail/appliance/onion"
+	"github.com/holdmail/holdmail/appliance/internal/base/ipaddr"
+	"github.com/holdmail/holdmail/appliance/internal/base/onion"
 )
 
 // maxEndpoint is the length limit of an endpoint, in bytes.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdmail/holdmail/appliance/egress"
-	"github.com/holdmail/holdmail/appliance/ipaddr"
+	"github.com/holdmail/holdmail/appliance/internal/base/ipaddr"
+	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/policy"
 )
 

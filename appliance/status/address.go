@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/onion"
+	"github.com/holdmail/holdmail/appliance/internal/base/onion"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 

@@ -14,7 +14,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/storage/durable"
 )
 
 // Snapshot is the state of a relay at one moment. A nil pointer means that the relay does not have

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/storage/durable"
 )
 
 // week is the number of hours for which a Traffic keeps counts.

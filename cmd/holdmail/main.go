@@ -1,19 +1,12 @@
-// Command holdmail holds mail for people while they are offline. It is a DIDComm relay,
-// a relay for webhooks, and the client for both.
+// Command holdmail holds mail for people while they are offline. It is a DIDComm relay, a relay for webhooks, and the
+// client for both.
 //
-// The list of commands is here, and the commands are below internal. The
-// exit code is 0 for success, 75 if a call to a relay may succeed later, 78 if a setting
-// of the relay is wrong or its database is damaged, and 1 for any other error.
+// It imports only command.
 package main
 
-import (
-	"os"
-	_ "time/tzdata" // for TZ on a system without zone files, such as the image
+import "github.com/holdmail/holdmail/appliance/command"
 
-	"github.com/holdmail/holdmail/cmd/holdmail/internal/shared/cli"
-)
+// The scripts and make set these with -ldflags "-X main.version=v1.2.3".
+var version, commitTime string
 
-func main() {
-	unquoteEnvironment()
-	os.Exit(run(cli.UntilSignal(), os.Args[1:]))
-}
+func main() { command.Main(version, commitTime) }

@@ -28,7 +28,7 @@ systemd-run --quiet /root/runtornet /root/tornet`
 func TestTheManualWithTor(t *testing.T) {
 	t.Parallel()
 	pi := boot(t, "bookworm", "tor")
-	outside(t, `go build -tags slow -o "$1" ./cmd/holdmail/e2e/internal/runtornet`, pi.path("root/runtornet"))
+	outside(t, `go build -tags slow -o "$1" ./appliance/internal/tests/e2e/internal/runtornet`, pi.path("root/runtornet"))
 	pi.run(t, torWorld)
 	install(t, pi)
 	pi.await(t, 3*time.Minute, "test -s /root/tornet/torrc")

@@ -34,7 +34,7 @@ update-ca-certificates`
 // addInternet needs a box with nginx.
 func (b box) addInternet(t *testing.T) {
 	t.Helper()
-	outside(t, `go build -C cmd/holdmail/e2e/acme -o "$1" github.com/letsencrypt/pebble/v2/cmd/pebble`, b.path("root/pebble"))
+	outside(t, `go build -C appliance/internal/tests/e2e/acme -o "$1" github.com/letsencrypt/pebble/v2/cmd/pebble`, b.path("root/pebble"))
 	b.run(t, internet)
 }
 

@@ -121,7 +121,7 @@ systemd-run --quiet --same-dir -E PEBBLE_VA_NOSLEEP=1 -E PEBBLE_WFE_NONCEREJECT=
 func bootWithPebble(t *testing.T) box {
 	t.Helper()
 	b := boot(t, "bookworm", "openssl")
-	build := exec.CommandContext(t.Context(), "go", "build", "-C", "../../cmd/holdmail/e2e/acme", "-o", b.path("root/pebble"), "github.com/letsencrypt/pebble/v2/cmd/pebble")
+	build := exec.CommandContext(t.Context(), "go", "build", "-C", "../../appliance/internal/tests/e2e/acme", "-o", b.path("root/pebble"), "github.com/letsencrypt/pebble/v2/cmd/pebble")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("building Pebble: %v\n%s", err, out)
 	}

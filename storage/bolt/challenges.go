@@ -7,7 +7,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/holdmail/holdmail/storage/challenge"
+	"github.com/holdmail/holdmail/storage/internal/challenge"
 )
 
 // saveChallenges writes the last commit of an orderly stop. It contains the commit's own

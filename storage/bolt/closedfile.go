@@ -12,9 +12,9 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/age"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
-	"github.com/holdmail/holdmail/storage/ids"
+	"github.com/holdmail/holdmail/storage/internal/age"
+	"github.com/holdmail/holdmail/storage/internal/ids"
 	"github.com/holdmail/holdmail/storage/table"
 )
 

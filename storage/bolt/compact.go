@@ -10,12 +10,12 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/changes"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
+	"github.com/holdmail/holdmail/storage/durable"
 )
 
 // Compacted says what Compact has done.

@@ -17,7 +17,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/clock"
-	"github.com/holdmail/holdmail/storage/ids"
+	"github.com/holdmail/holdmail/storage/internal/ids"
 	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 )
 

@@ -14,7 +14,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/ids"
+	"github.com/holdmail/holdmail/storage/internal/ids"
 )
 
 // Hooks keeps deliveries to webhooks, and which hooks are registered. It serves all home computers, or one.

@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/ids"
+	"github.com/holdmail/holdmail/storage/internal/ids"
 )
 
 // Mailbox keeps mail.

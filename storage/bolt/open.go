@@ -14,13 +14,13 @@ import (
 	"go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
 
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
+	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/filelock"
-	"github.com/holdmail/holdmail/storage/ids"
 	"github.com/holdmail/holdmail/storage/internal/disk"
+	"github.com/holdmail/holdmail/storage/internal/ids"
 )
 
 const pageBytes = pages.Size // it is the same on every machine, because a card can move to a board with larger pages

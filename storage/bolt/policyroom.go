@@ -11,7 +11,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/policyroom"
+	"github.com/holdmail/holdmail/storage/internal/policyroom"
 )
 
 // roomRecord is a policy as package policyroom sees it.

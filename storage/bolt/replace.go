@@ -10,9 +10,9 @@ import (
 	"go.etcd.io/bbolt"
 	"golang.org/x/sys/unix"
 
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/pagecache"
+	"github.com/holdmail/holdmail/storage/durable"
 )
 
 // betweenCommits calls fn when no commit is running, and returns its error. Later commits wait for it.

@@ -15,12 +15,12 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/age"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
+	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/filelock"
+	"github.com/holdmail/holdmail/storage/internal/age"
 	"github.com/holdmail/holdmail/storage/internal/disk"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
-	"github.com/holdmail/holdmail/storage/ids"
+	"github.com/holdmail/holdmail/storage/internal/ids"
 )
 
 // A copy of a file that was in use has pages of several states, each of which looks whole. The first two pages may then

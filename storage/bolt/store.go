@@ -17,15 +17,15 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/age"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskwatch"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/pagecache"
-	"github.com/holdmail/holdmail/storage/challenge"
-	"github.com/holdmail/holdmail/storage/ids"
-	"github.com/holdmail/holdmail/storage/policyroom"
+	"github.com/holdmail/holdmail/storage/internal/age"
+	"github.com/holdmail/holdmail/storage/internal/challenge"
+	"github.com/holdmail/holdmail/storage/internal/ids"
+	"github.com/holdmail/holdmail/storage/internal/policyroom"
 )
 
 // Options configure a store.

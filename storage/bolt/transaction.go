@@ -11,11 +11,11 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/age"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/changes"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
-	"github.com/holdmail/holdmail/storage/ids"
+	"github.com/holdmail/holdmail/storage/internal/age"
+	"github.com/holdmail/holdmail/storage/internal/ids"
 )
 
 // appendFill packs the pages of a bucket in which most keys are added at the end.

@@ -14,7 +14,7 @@ import (
 
 // System is a clock that a test controls through a file while the program runs. It exists only in programs that
 // are built with the tag testclock. Their standard library is changed too: time.Now adds wallOffset
-// (cmd/holdmail/e2e/helper_clock_test.go).
+// (appliance/internal/tests/e2e/helper_clock_test.go).
 type System struct{}
 
 // control is the content of the file that the variable HOLDMAIL_TEST_CLOCK names.

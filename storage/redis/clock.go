@@ -12,8 +12,8 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/age"
-	"github.com/holdmail/holdmail/storage/ids"
+	"github.com/holdmail/holdmail/storage/internal/age"
+	"github.com/holdmail/holdmail/storage/internal/ids"
 )
 
 // All relays have the same age of the store. Each advances it by the time since its own boot, so no clock that can

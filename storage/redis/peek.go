@@ -10,7 +10,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/age"
+	"github.com/holdmail/holdmail/storage/internal/age"
 	"github.com/holdmail/holdmail/storage/table"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/policyroom"
+	"github.com/holdmail/holdmail/storage/internal/policyroom"
 )
 
 // scopeKey returns the key of a scope. It consists of hashes, so that policies can be copied from an engine that

@@ -7,7 +7,7 @@ import (
 
 // The relay of each release was given the first Sentinel, and has discovered the second.
 func TestReleasedSentinelsAreRemembered(t *testing.T) {
-	files, err := filepath.Glob("../../cmd/holdmail/testdata/released/*/sentinels.json")
+	files, err := filepath.Glob("../../appliance/command/testdata/released/*/sentinels.json")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("files = %v, %v; want some", files, err)
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/age"
 	"github.com/holdmail/holdmail/storage/clock"
+	"github.com/holdmail/holdmail/storage/internal/age"
 	"github.com/holdmail/holdmail/storage/internal/redisurl"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/storage/durable"
 )
 
 // Risks returns the ways in which the server's set-up can lose mail, other than those that the owner has chosen.

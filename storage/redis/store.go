@@ -15,9 +15,9 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/challenge"
-	"github.com/holdmail/holdmail/storage/ids"
-	"github.com/holdmail/holdmail/storage/policyroom"
+	"github.com/holdmail/holdmail/storage/internal/challenge"
+	"github.com/holdmail/holdmail/storage/internal/ids"
+	"github.com/holdmail/holdmail/storage/internal/policyroom"
 )
 
 // Options configure a Store.

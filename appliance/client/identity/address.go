@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/storage/durable"
 )
 
 // The derivation of an address from its recovery phrase must never change: docs/dev/architecture.md describes it.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/storage/durable"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 )

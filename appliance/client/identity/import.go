@@ -13,7 +13,7 @@ import (
 	"unicode"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/storage/durable"
 )
 
 // TextError is an error of Import that means that no key can be read from the secret.

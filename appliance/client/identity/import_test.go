@@ -12,10 +12,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdmail/holdmail/appliance/auth"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/resolve"
+	"github.com/holdmail/holdmail/appliance/internal/network/resolve"
+	"github.com/holdmail/holdmail/appliance/internal/relay/auth"
 )
 
 const (

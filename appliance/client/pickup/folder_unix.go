@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/filelock"
 )
 

@@ -5,7 +5,7 @@ import (
 	"os"
 
 	"github.com/holdmail/holdmail/appliance/client"
-	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 )
 
 // Lines is a Store that writes each message to a file, a pipe or a terminal as one line of

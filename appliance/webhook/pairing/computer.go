@@ -10,7 +10,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/storage/durable"
 )
 
 // ErrOtherComputer means that a key file is a copy from another computer. If both fetched deliveries, each would get a

@@ -14,8 +14,8 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
+	"github.com/holdmail/holdmail/storage/durable"
 )
 
 const (

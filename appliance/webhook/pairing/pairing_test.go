@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/webhook/pairing"
+	"github.com/holdmail/holdmail/storage/durable"
 )
 
 func TestOpenReturnsTheCreatedKey(t *testing.T) {

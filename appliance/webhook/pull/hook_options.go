@@ -9,7 +9,7 @@ import (
 	"unicode"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
-	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/target"
 )
 
 // option is an option in the line of a hook.

@@ -16,8 +16,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/eventfilter"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/target"
 	"github.com/holdmail/holdmail/appliance/webhook"
-	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 )
 
 // MaxDeadline is how long the sender of a delivery can wait for a response at most.

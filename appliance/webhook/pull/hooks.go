@@ -15,10 +15,10 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookhash"
-	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/target"
+	"github.com/holdmail/holdmail/storage/durable"
 )
 
 const (

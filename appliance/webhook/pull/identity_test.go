@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
-	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
-	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 

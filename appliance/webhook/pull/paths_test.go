@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdmail/holdmail/appliance/internal/hooks/target"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
-	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 )
 
 // requestURI returns the path that a program gets if a sender calls a path below a hook whose

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
-	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 )
 
 // forge returns a push of a commit. attempt counts the sender's resends.

@@ -19,10 +19,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/client/idle"
-	"github.com/holdmail/holdmail/appliance/onion"
+	"github.com/holdmail/holdmail/appliance/internal/base/onion"
+	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
+	"github.com/holdmail/holdmail/appliance/internal/network/idle"
 	"github.com/holdmail/holdmail/appliance/outgoing"
-	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )

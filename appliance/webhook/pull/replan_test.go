@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
-	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 )
 
 // runAt gives the hook these targets, and runs pull after a replay of s to the target to, unless s is nil. The targets in

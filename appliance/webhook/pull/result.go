@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/base/retryafter"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookheader"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/timelimit"
+	"github.com/holdmail/holdmail/appliance/internal/network/retryafter"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/storage/durable"
 )
 
 // changes are the deliveries to save with the next commit.

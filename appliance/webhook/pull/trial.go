@@ -18,9 +18,9 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/holdmail/holdmail/appliance/client/idle"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/eventfilter"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
+	"github.com/holdmail/holdmail/appliance/internal/network/idle"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )

@@ -19,9 +19,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
-	"github.com/holdmail/holdmail/appliance/webhook/pull/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/program"
 )

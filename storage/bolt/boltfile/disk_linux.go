@@ -3,7 +3,7 @@ package boltfile
 import (
 	"path/filepath"
 
-	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/storage/durable"
 )
 
 // systemLog is where the system reports the errors of a disk.

@@ -11,10 +11,10 @@ import (
 
 	berrors "go.etcd.io/bbolt/errors"
 
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
+	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/filelock"
 )
 

@@ -19,7 +19,7 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
 
-// The files that each command is tested against are in cmd/holdmail/e2e. This table has the errors with a whole file.
+// The files that each command is tested against are in appliance/internal/tests/e2e. This table has the errors with a whole file.
 func TestTheVerdictOnAWholeFileFollowsFromTheError(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "journal")
 	db, err := boltfile.Open(path, bbolt.Options{PageSize: pages.Size})

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
-	"github.com/holdmail/holdmail/appliance/internal/watch/phrase"
+	"github.com/holdmail/holdmail/appliance/internal/base/phrase"
 )
 
 // AboutDenied advises chown only for the data folder. Other programs of the host may need another mount, such as certificates.

@@ -10,7 +10,7 @@ import (
 	"unicode"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
-	"github.com/holdmail/holdmail/appliance/onion"
+	"github.com/holdmail/holdmail/appliance/internal/base/onion"
 )
 
 var (

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/appliance/mailbox"
-	"github.com/holdmail/holdmail/appliance/openpayload/parcel"
-	"github.com/holdmail/holdmail/appliance/webhook/queue"
+	queue "github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
+	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
+	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload/parcel"
 	"github.com/holdmail/holdmail/storage"
 )
 

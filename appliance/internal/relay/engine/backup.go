@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/appliance/internal/watch/backupstate"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/backupstate"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage/bolt"
 )

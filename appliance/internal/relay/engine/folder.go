@@ -7,7 +7,7 @@ import (
 	"os"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/storage/durable"
 )
 
 // makeDataFolder creates the data folder if necessary, for its owner alone.

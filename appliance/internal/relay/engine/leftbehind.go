@@ -17,8 +17,8 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/hang"
+	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/status"
-	"github.com/holdmail/holdmail/appliance/terminal"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/watch/problemkind"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/problemkind"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/migration"

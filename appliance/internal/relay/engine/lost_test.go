@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/appliance/internal/watch/problemkind"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/problemkind"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/clock"
 )

@@ -10,10 +10,10 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/durable"
-	"github.com/holdmail/holdmail/appliance/mailbox"
+	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
+	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/migration"
 	"github.com/holdmail/holdmail/storage/redis"
 	"github.com/holdmail/holdmail/storage/table"

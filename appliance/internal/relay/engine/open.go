@@ -8,9 +8,9 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/hang"
-	"github.com/holdmail/holdmail/appliance/internal/losses"
-	"github.com/holdmail/holdmail/appliance/internal/receipts"
-	"github.com/holdmail/holdmail/appliance/webhook/queue"
+	queue "github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
+	"github.com/holdmail/holdmail/appliance/internal/relay/losses"
+	"github.com/holdmail/holdmail/appliance/internal/relay/receipts"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/redis"

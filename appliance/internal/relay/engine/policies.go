@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/holdmail/holdmail/appliance/admission"
+	"github.com/holdmail/holdmail/appliance/internal/relay/api/admission"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/storage"
 )

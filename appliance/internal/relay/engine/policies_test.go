@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdmail/holdmail/appliance/admission"
+	"github.com/holdmail/holdmail/appliance/internal/relay/api/admission"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/storage"
 )

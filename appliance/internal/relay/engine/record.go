@@ -18,9 +18,9 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
+	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/migration"
 	"github.com/holdmail/holdmail/storage/redis"
 	"github.com/holdmail/holdmail/storage/table"

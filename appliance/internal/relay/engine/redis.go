@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/appliance/terminal"
+	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/storage/redis"
 )
 

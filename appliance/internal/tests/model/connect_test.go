@@ -1,9 +1,9 @@
 package model
 
 import (
-	"github.com/holdmail/holdmail/appliance/dispatch"
-	"github.com/holdmail/holdmail/appliance/mailbox"
-	oprelay "github.com/holdmail/holdmail/appliance/openpayload/relay"
+	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch"
+	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
+	oprelay "github.com/holdmail/holdmail/appliance/internal/relay/openpayload/relay"
 )
 
 // connect makes what carries out the policies, and lets the other parts of a relay call it.

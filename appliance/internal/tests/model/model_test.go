@@ -19,8 +19,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/dispatch"
-	"github.com/holdmail/holdmail/appliance/outbound"
+	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch"
 	"github.com/holdmail/holdmail/appliance/policy"
 )
 

@@ -10,8 +10,8 @@ import (
 	"net/http/httptest"
 	"sync"
 
-	"github.com/holdmail/holdmail/appliance/egress"
-	"github.com/holdmail/holdmail/appliance/internal/verdict"
+	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 )
 
 // link is the state of the way to a host.

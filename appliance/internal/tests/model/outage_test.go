@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/mailbox"
+	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/appliance/policy"
 )
 

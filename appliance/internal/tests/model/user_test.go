@@ -13,11 +13,11 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/mailbox"
-	"github.com/holdmail/holdmail/appliance/openpayload"
-	"github.com/holdmail/holdmail/appliance/openpayload/directory"
-	"github.com/holdmail/holdmail/appliance/openpayload/parcel"
-	"github.com/holdmail/holdmail/appliance/openpayload/proof"
+	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
+	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload"
+	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload/directory"
+	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload/parcel"
+	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload/proof"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/storage"
 )

@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/durable"
 )
 
 func TestTheDiskMustHaveRoomForTheFileToDouble(t *testing.T) {

@@ -23,9 +23,9 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookage"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
+	"github.com/holdmail/holdmail/storage/durable"
 )
 
 var (

@@ -15,8 +15,8 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/durable"
 )
 
 // recent has the results that are on the disk, but not yet in the log. A commit syncs the disk twice, and a backlog needs a

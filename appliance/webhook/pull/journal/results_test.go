@@ -9,9 +9,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/holdmail/holdmail/appliance/durable"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
+	"github.com/holdmail/holdmail/storage/durable"
 )
 
 const block = 4096

@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/hooks/runnable"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/target"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/timelimit"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
-	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 )
 
 // Exit codes of a program that Exec runs, from sysexits.h. Each other code above 0 is a failure.

@@ -19,11 +19,11 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookheader"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/target"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/timelimit"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
-	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 )
 
 const maxDialTimeout = 10 * time.Second

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/orphans"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/target"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
-	"github.com/holdmail/holdmail/appliance/webhook/pull/target"
 )
 
 // New returns the Handler for a target: an http or https URL as for NewHTTP, or exec: and the path of

@@ -1,4 +1,4 @@
-# Made from the program's help. To update it: go test ./cmd/holdmail -run TestDocs -update
+# Made from the program's help. To update it: go test ./appliance/command -run TestDocs -update
 
 # The words before the cursor are exactly these.
 function __holdmail_is

@@ -14,7 +14,7 @@ import (
 	"go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
 
-	"github.com/holdmail/holdmail/appliance/durable"
+	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/filelock"
 	"github.com/holdmail/holdmail/storage/internal/disk"
 )

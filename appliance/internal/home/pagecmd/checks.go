@@ -1,0 +1,125 @@
+package pagecmd
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/home"
+	"github.com/holdmail/holdmail/appliance/internal/home/deliverylog"
+	"github.com/holdmail/holdmail/appliance/internal/home/pullcmd"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+)
+
+// checkInterval is the least time between two runs of the checks, which call the relay and each program.
+const checkInterval = time.Minute
+
+// checks has the findings of doctor home, without making its caller wait. It is safe for concurrent use.
+type checks struct {
+	run   func(context.Context) []doctor.Finding
+	calls sync.WaitGroup
+
+	mu        sync.Mutex // guards the rest
+	isRunning bool
+	ended     time.Time
+	found     []doctor.Finding
+}
+
+// cards returns the last problems and hints, and their time. It starts the checks if these are old. They end with ctx.
+func (c *checks) cards(ctx context.Context, m mask) (cards []card, checked time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.isRunning && ctx.Err() == nil && time.Since(c.ended) >= checkInterval {
+		c.isRunning = true
+		c.calls.Go(func() {
+			found := c.run(ctx)
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.found, c.ended, c.isRunning = found, time.Now(), false
+		})
+	}
+	var hints []card
+	for _, f := range c.found {
+		if f.Wrong() {
+			cards = append(cards, card{bad, m.show(f.Text), m.show(f.Do)})
+		} else if f.Hint != "" {
+			hints = append(hints, card{neutral, m.show(f.Text), m.show(f.Hint)})
+		}
+	}
+	return append(cards, hints...), c.ended
+}
+
+// wait returns once no check runs. The context of cards must have ended.
+func (c *checks) wait() {
+	c.mu.Lock()
+	isRunning := c.isRunning
+	c.mu.Unlock()
+	if isRunning {
+		c.calls.Wait()
+	}
+}
+
+// findings runs the checks.
+func (s *server) findings(ctx context.Context) (found []doctor.Finding) {
+	ctx, cancel := context.WithTimeout(ctx, 2*relayTimeout)
+	defer cancel()
+	c := pullcmd.Check{Flags: home.Flags{Settings: s.flags.Settings}, Log: s.useLog}
+	err := cli.Parse(&c, "--key", s.flags.Key, "--state", s.flags.State)
+	if err == nil {
+		found, err = c.Findings(ctx, false)
+	}
+	if err != nil {
+		return []doctor.Finding{{Text: "the checks cannot run: " + err.Error(), Do: "run holdmail doctor home"}}
+	}
+	for i, f := range found {
+		if named := namedEvent().FindStringSubmatch(f.Text); named != nil {
+			if e, d, m, err := s.openNumber(context.WithoutCancel(ctx), named[1]); err == nil {
+				m = m.withCredentials(withShortHead(d.Request), s.targetsOf(e))
+				found[i].Text, found[i].Do = m.hideFrom(minSecret, f.Text), m.hideFrom(minSecret, f.Do)
+			}
+		}
+	}
+	return found
+}
+
+// namedEvent matches the event whose result a finding quotes, which may have the credentials of that event.
+var namedEvent = lazy.Regexp(fmt.Sprintf(`\b`+doctor.QuotedEvent, `(\d+)`))
+
+// useLog calls use with the log, unless it is empty. It writes nothing.
+func (s *server) useLog(ctx context.Context, use func(doctor.Deliveries) error) error {
+	if newest, err := s.log.list(ctx, query{limit: 1}); len(newest) == 0 {
+		return err
+	}
+	read := func(log deliverylog.Log) (struct{}, error) { return struct{}{}, use(discreetLog{log, s}) }
+	_, err := askLog(s.log, read)
+	return err
+}
+
+// discreetLog lists deliveries without the words of programs. Only the mask of an event knows the
+// credentials that a program may repeat.
+type discreetLog struct {
+	deliverylog.Log
+	server *server
+}
+
+func (l discreetLog) List(ctx context.Context, s history.Selection) iter.Seq2[journal.Entry, error] {
+	return func(yield func(journal.Entry, error) bool) {
+		for e, err := range l.Log.List(ctx, s) {
+			l.server.label(e.Hook, e.HookHash) // for unnamed
+			for i, t := range e.Targets {
+				e.Targets[i].Answer, e.Targets[i].Stderr = "", ""
+				e.Targets[i].Error, _, _ = strings.Cut(t.Error, "?") // a redirect may repeat a query
+			}
+			if !yield(e, err) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,43 @@
+package settings
+
+import (
+	"fmt"
+	"hash/crc32"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/internal/cli"
+)
+
+// SetVersion tells the command the version of this program. A command that starts another one passes it on with its Settings.
+func (s *Settings) SetVersion(v cli.Version) { s.version = v }
+
+// ExactVersion returns the version that pull and the other commands compare. Builds from different code can share
+// a version such as "(devel)", so that one gets the checksum of the program's file, if the file can be read.
+func (s Settings) ExactVersion() string {
+	v := string(s.version)
+	if v != "(devel)" && v != "unknown" && !strings.HasSuffix(v, "+dirty") {
+		return v
+	}
+	sum, err := programChecksum()
+	if err != nil {
+		return v
+	}
+	return fmt.Sprintf("%s, build %08x", v, sum)
+}
+
+func programChecksum() (uint32, error) {
+	path, err := os.Executable()
+	if err != nil {
+		return 0, err
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	sum := crc32.NewIEEE()
+	_, err = io.Copy(sum, f)
+	return sum.Sum32(), err
+}

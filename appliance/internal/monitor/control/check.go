@@ -1,0 +1,32 @@
+package control
+
+import (
+	"encoding/json"
+	"net/http"
+	"time"
+
+	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+)
+
+// progressInterval is the time between two reports about a check, which may read very many small messages.
+const progressInterval = 500 * time.Millisecond
+
+// answerCheck reads all mail and returns what is damaged.
+func (s *Server) answerCheck(w http.ResponseWriter, r *http.Request) {
+	conn := http.NewResponseController(w)
+	tell, told := tellProgress(w, conn), time.Now()
+	found, err := s.options.Backups.Check(r.Context(), func(read int64) {
+		if time.Since(told) > progressInterval {
+			told = time.Now()
+			tell(read)
+		}
+	})
+	w.Header().Del(copiedHeader)
+	_ = conn.SetWriteDeadline(time.Now().Add(operator.AnswerTimeout))
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(found) // fails if the client has gone
+}

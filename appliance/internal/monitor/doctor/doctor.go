@@ -1,0 +1,168 @@
+// Package doctor finds out what is wrong with a relay or with a home computer, and says what to do.
+//
+// It has a list of checks for each. Their findings are in the order in which to act on them, because a
+// cause comes before what it causes. The package changes nothing, and does not know how the findings
+// are shown.
+//
+// This package is a part of the program holdmail. To run a relay, begin with
+// [github.com/holdmail/holdmail/appliance].
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/base/container"
+	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/problemkind"
+)
+
+// Finding is the result of a check.
+type Finding struct {
+	Text string `json:"text"`         // what the check has found
+	Do   string `json:"do,omitempty"` // what to do about it; empty if all is well
+	// Hint is advice on something that is no problem, or that was not tested. Do is then empty.
+	Hint string `json:"hint,omitempty"`
+
+	// Kind and Subject are those of a status.Problem. A hint that has them says why that problem was not tested.
+	// A finding that has them, and neither Do nor Hint, says that the check for that problem has passed.
+	Kind    string `json:"kind,omitempty"`
+	Subject string `json:"subject,omitempty"`
+	// Key identifies a problem while its words and figures change. If it is empty, Text does.
+	Key string `json:"key,omitempty"`
+	// Count is how many events the problem is about, if it counts any.
+	Count int64 `json:"count,omitempty"`
+	// Last is the time of the last one, if the problem is about past events. They can be dismissed.
+	Last time.Time `json:"last,omitzero"`
+	// Optional means that the check cannot work on every machine. It can be dismissed.
+	Optional bool `json:"optional,omitempty"`
+
+	unsure bool               // a Watch neither posts the problem nor takes it for ended
+	unread problemkind.Source // a Watch takes no problem of this source for ended
+}
+
+// Wrong reports whether there is something to do.
+func (f Finding) Wrong() bool { return f.Do != "" }
+
+var setting = lazy.Regexp(`\b(ARCHON|CONCH|HOLDMAIL)_[A-Z_]+`)
+
+// InFile adds the path of the settings file to what to do about the findings, where that names a setting.
+func InFile(path string, all []Finding) []Finding {
+	for i, f := range all {
+		if setting().MatchString(f.Do) {
+			all[i].Do += " (settings: " + path + ")"
+		}
+		if setting().MatchString(f.Hint) {
+			all[i].Hint += " (settings: " + path + ")"
+		}
+	}
+	return all
+}
+
+// findings is a list that checks add to.
+type findings []Finding
+
+func (f *findings) ok(format string, values ...any) {
+	*f = append(*f, Finding{Text: fmt.Sprintf(format, values...)})
+}
+
+// passed adds the success of a check that can be dismissed. subject may be "".
+func (f *findings) passed(kind problemkind.Kind, subject, format string, values ...any) {
+	*f = append(*f, Finding{Text: fmt.Sprintf(format, values...), Kind: string(kind), Subject: subject})
+}
+
+// hint adds advice that changes no exit code and raises no alert. The result is valid until the next finding is added.
+func (f *findings) hint(advice, format string, values ...any) *Finding {
+	*f = append(*f, Finding{Text: fmt.Sprintf(format, values...), Hint: advice})
+	return &(*f)[len(*f)-1]
+}
+
+// wrong adds a problem. The result is valid until the next finding is added.
+func (f *findings) wrong(kind problemkind.Kind, do, format string, values ...any) *Finding {
+	text := fmt.Sprintf(format, values...)
+	*f = append(*f, Finding{Text: text, Do: do + container.AboutLoopback(text)})
+	return (*f)[len(*f)-1].of(kind)
+}
+
+func (f *Finding) of(kind problemkind.Kind) *Finding {
+	f.Kind = string(kind)
+	f.Key = kind.Key()
+	return f
+}
+
+// about tells a problem from others of its kind, such as those of other addresses or hooks. The subject is a part of
+// stored keys, so its words never change.
+func (f *Finding) about(subject string) *Finding {
+	f.Subject = subject
+	f.Key = problemkind.Kind(f.Kind).KeyAbout(subject)
+	return f
+}
+
+// adding gives a problem further advice. advice may be "".
+func (f *Finding) adding(advice string) *Finding {
+	if advice != "" {
+		f.Do += "; " + advice
+	}
+	return f
+}
+
+// counting makes alerts post a problem again when n has risen.
+func (f *Finding) counting(n int64) *Finding {
+	f.Count = n
+	return f
+}
+
+// lastAt marks a problem as one of past events.
+func (f *Finding) lastAt(t time.Time) *Finding {
+	f.Last = t
+	return f
+}
+
+// isNearlyFull reports whether used is at least four fifths of max. A max of 0 means unlimited.
+func isNearlyFull(used, max int64) bool { return max > 0 && float64(used) >= 0.8*float64(max) }
+
+// Dismissed has the keys of the problems that the operator has dismissed, each with its Last at that time.
+type Dismissed map[string]time.Time
+
+// Dismiss returns those of the findings that can be dismissed.
+func Dismiss(all []Finding) Dismissed {
+	d := Dismissed{}
+	for _, f := range all {
+		if f.Wrong() && (f.Optional || !f.Last.IsZero()) {
+			d[cmp.Or(f.Key, f.Text)] = f.Last
+		}
+	}
+	return d
+}
+
+// Apply leaves out past events unless there have been more, and turns dismissed checks into hints.
+func (d Dismissed) Apply(all []Finding) (rest []Finding) {
+	for _, f := range all {
+		last, dismissed := d[cmp.Or(f.Key, f.Text)]
+		switch {
+		case !dismissed || !f.Wrong():
+		case f.Optional:
+			f.Do, f.Hint = "", "you have dismissed this problem, so it is only a hint; if it ends and comes back, doctor reports it as a problem again"
+		case !f.Last.IsZero() && f.Last.UnixMilli() == last.UnixMilli():
+			// The times must be equal, because the clock may have been set back. A restart may drop fractions of a millisecond.
+			continue
+		case f.Kind == string(problemkind.HookFailed) && f.Last.Before(last) && last.Before(time.Now()):
+			continue // the newest of the dismissed failures is no longer owed
+		}
+		rest = append(rest, f)
+	}
+	return rest
+}
+
+// Standing returns d without the checks that do not fail any more, so that their next failure counts. all has the
+// findings of every check, before or after Apply.
+func (d Dismissed) Standing(all []Finding) Dismissed {
+	standing := maps.Clone(d)
+	maps.DeleteFunc(standing, func(key string, last time.Time) bool {
+		return last.IsZero() && !slices.ContainsFunc(all, func(f Finding) bool { return cmp.Or(f.Key, f.Text) == key })
+	})
+	return standing
+}

@@ -1,0 +1,9 @@
+package backupcmd
+
+import (
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/cli/installed/installedtest"
+)
+
+func TestMain(m *testing.M) { installedtest.Main(m) }

@@ -1,0 +1,9 @@
+package datacmd
+
+import (
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/cli/installed/installedtest"
+)
+
+func TestMain(m *testing.M) { installedtest.Main(m) }

@@ -1,0 +1,284 @@
+package inbox
+
+import (
+	"bufio"
+	"cmp"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
+	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
+	"github.com/holdmail/holdmail/storage/durable"
+)
+
+// partsSuffix follows the id of a letter in the name of the folder with the parts that it has claimed. That folder is in
+// senders/, so that each release's Delete removes it.
+const partsSuffix = ".parts"
+
+// maxSingleLookups is the number of links up to which looking for each is cheaper than listing the loose parts.
+const maxSingleLookups = 1000
+
+// Claims finds the parts of letters, in a time that depends on their links and not on the size of the inbox. It is not safe
+// for concurrent use.
+type Claims struct {
+	// Lacks, unless it is nil, is called for each part that a letter still lacks after Claim.
+	Lacks func(letter Entry, part string)
+
+	inbox   Inbox
+	claimed claimedIDs
+	// messages has the entries as they were at the first search. Only an older release adds a part to them.
+	messages partSet
+}
+
+// Claims returns the Claims for one pass over some letters.
+func (in Inbox) Claims() *Claims { return &Claims{inbox: in} }
+
+// Claim moves the parts that a letter links to into its folder, and returns the path of each part that it has. files has
+// the links of each attachment. A part belongs to one letter and to one link, so that a small letter cannot stand for
+// large files. The path for any other link is "". The paths are valid with an error too.
+//
+// If the parts complete a file that may have been shown without them, the letter gets the mark Retry.
+func (c *Claims) Claim(letter Entry, files [][]didcrypt.PartLink) (places [][]string, err error) {
+	in, ids := c.inbox, idsOf(files)
+	held := in.heldBy(letter)
+	lacking := idsWithout(ids, held)
+	if letter.IsNew() || in.Has(letter, incomplete) { // a crash or a full disk may have cut the last claim short
+		if err := c.claimed.add(in, held); err != nil {
+			return placesOf(ids, held), err
+		}
+	}
+	if len(lacking) == 0 {
+		in.Unmark(letter, incomplete) // a mark that stays only costs a look
+		return placesOf(ids, held), nil
+	}
+	wasListed := !letter.IsNew() || in.Has(letter, incomplete)
+	found, err := c.unclaimed(lacking)
+	if len(found) > 0 && wasListed && completesFile(ids, held, found) {
+		err = in.MarkCompleted(letter) // this comes first, because a later claim would find nothing new
+	}
+	if err == nil {
+		err = c.take(letter, found)
+	}
+	held = in.heldBy(letter) // another process may have claimed some for the same letter
+	lacking = idsWithout(ids, held)
+	if c.Lacks != nil {
+		for id := range lacking {
+			c.Lacks(letter, id)
+		}
+	}
+	if len(lacking) == 0 && err == nil {
+		in.Unmark(letter, incomplete)
+	} else {
+		in.Mark(letter, incomplete) // without it, the letter still claims before a part is removed
+	}
+	return placesOf(ids, held), err
+}
+
+// Incomplete returns the entries that were shown, and may lack parts: those that did at their last Claim, and those after
+// NoteSearched, which an older release may have shown.
+func (in Inbox) Incomplete() ([]Entry, error) {
+	lacks, searched := withSuffix(in.path(unopenedFolder), partsSuffix), in.readCount(searchedFile)
+	return in.SeenIf(func(e Entry) bool { return lacks[e.ID] || int64(e.Number) > searched })
+}
+
+// NoteSearched records that all letters up to a number have claimed their parts.
+func (in Inbox) NoteSearched(number int) {
+	if int64(number) > in.readCount(searchedFile) {
+		in.keepCount(searchedFile, int64(number))
+	}
+}
+
+// withSuffix returns the names in a folder that have a suffix, without it.
+func withSuffix(folder, suffix string) map[string]bool {
+	stems := map[string]bool{}
+	files, _ := os.ReadDir(folder) // most inboxes lack it
+	for _, f := range files {
+		if stem, ok := strings.CutSuffix(f.Name(), suffix); ok {
+			stems[stem] = true
+		}
+	}
+	return stems
+}
+
+// idsOf returns the id of the part for each link, or "" if an earlier link has that part.
+func idsOf(files [][]didcrypt.PartLink) [][]string {
+	isUsed := map[string]bool{}
+	ids := make([][]string, len(files))
+	for i, links := range files {
+		ids[i] = make([]string, len(links))
+		for j, link := range links {
+			if id := idOfDigest(link.Digest); !isUsed[id] {
+				ids[i][j], isUsed[id] = id, true
+			}
+		}
+	}
+	return ids
+}
+
+// PartIDs returns the ids of the parts that the argument of Claim links to.
+func PartIDs(files [][]didcrypt.PartLink) []string {
+	return slices.Collect(maps.Keys(idsWithout(idsOf(files), nil)))
+}
+
+// partSet has parts by their ids. A part has a number if an older release has shown it as a message.
+type partSet map[string]Entry
+
+func (s partSet) has(id string) bool { return s[id].Path != "" }
+
+func idsWithout(ids [][]string, held partSet) map[string]bool {
+	lacking := map[string]bool{}
+	for _, id := range slices.Concat(ids...) {
+		if id != "" && !held.has(id) {
+			lacking[id] = true
+		}
+	}
+	return lacking
+}
+
+func placesOf(ids [][]string, held partSet) [][]string {
+	places := make([][]string, len(ids))
+	for i, file := range ids {
+		for _, id := range file {
+			places[i] = append(places[i], held[id].Path)
+		}
+	}
+	return places
+}
+
+// completesFile reports whether found has all the parts that one of the files lacks.
+func completesFile(ids [][]string, held, found partSet) bool {
+	isMissing := func(id string) bool { return !held.has(id) && !found.has(id) }
+	return slices.ContainsFunc(ids, func(file []string) bool {
+		return slices.ContainsFunc(file, found.has) && !slices.ContainsFunc(file, isMissing)
+	})
+}
+
+// partsOf returns the folder for the parts of a letter.
+func (in Inbox) partsOf(letter Entry) string { return in.path(sendersFolder, letter.ID+partsSuffix) }
+
+// heldBy returns the parts that a letter has claimed.
+func (in Inbox) heldBy(letter Entry) partSet {
+	held, folder := partSet{}, in.partsOf(letter)
+	files, _ := os.ReadDir(folder) // a part that cannot be listed counts as missing
+	for _, f := range files {
+		e, hasNumber := parseSeen(f.Name())
+		if !hasNumber {
+			e = Entry{ID: f.Name()}
+		}
+		if isEnvelope(f, e.ID) {
+			e.Path = filepath.Join(folder, f.Name())
+			held[e.ID] = e
+		}
+	}
+	return held
+}
+
+// unclaimed returns those of the wanted parts that no letter has claimed. It also looks among the messages, where older
+// releases put parts. An envelope there counts only with the header of a part, so that no letter can take other mail.
+func (c *Claims) unclaimed(wanted map[string]bool) (partSet, error) {
+	if err := c.listMessages(); err != nil {
+		return nil, err
+	}
+	found, err := c.inbox.looseAmong(wanted)
+	if err != nil {
+		return nil, err
+	}
+	for id := range wanted {
+		if c.messages.has(id) && isPart(c.messages[id]) {
+			found[id] = c.messages[id]
+		}
+	}
+	if len(found) == 0 {
+		return nil, nil
+	}
+	if err := c.claimed.update(c.inbox); err != nil {
+		return nil, err
+	}
+	maps.DeleteFunc(found, func(id string, _ Entry) bool { return c.claimed.has[id] })
+	return found, nil
+}
+
+// listMessages reads the names of the entries, unless it has done so before.
+func (c *Claims) listMessages() error {
+	if c.messages != nil {
+		return nil
+	}
+	messages := partSet{}
+	_, errNew := c.inbox.waitingIf(func(e Entry) bool {
+		messages[e.ID] = Entry{ID: e.ID, Path: c.inbox.path(newFolder, e.ID)}
+		return false
+	})
+	_, errSeen := c.inbox.SeenIf(func(e Entry) bool {
+		e.Path = c.inbox.path(seenFolder, e.seenName())
+		messages[e.ID] = e
+		return false
+	})
+	if err := cmp.Or(errNew, errSeen); err != nil {
+		return err
+	}
+	c.messages = messages
+	return nil
+}
+
+// looseAmong returns the loose parts that have one of the ids.
+func (in Inbox) looseAmong(ids map[string]bool) (partSet, error) {
+	found := partSet{}
+	if len(ids) > maxSingleLookups {
+		loose, err := in.looseIf(func(e Entry) bool { return ids[e.ID] })
+		for _, e := range loose {
+			found[e.ID] = e
+		}
+		return found, err
+	}
+	for id := range ids {
+		path := in.path(partsFolder, id)
+		if stat, err := os.Lstat(path); err == nil && stat.Mode().IsRegular() {
+			found[id] = Entry{ID: id, Path: path}
+		}
+	}
+	return found, nil
+}
+
+// isPart reports whether the file of an entry has the header of a part.
+func isPart(e Entry) bool {
+	f, err := durable.OpenFile(e.Path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // the flag saves package os four system calls
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	return didcrypt.IsPart(bufio.NewReader(f))
+}
+
+// take moves parts into the folder of a letter, and remembers them.
+func (c *Claims) take(letter Entry, parts partSet) error {
+	if len(parts) == 0 {
+		return nil
+	}
+	folder := c.inbox.partsOf(letter)
+	if err := owned.MakeFolder(folder); err != nil {
+		return err
+	}
+	hasNumber := func(e Entry) bool { return parts[e.ID].Number > 0 }
+	if slices.ContainsFunc(slices.Collect(maps.Values(parts)), hasNumber) {
+		if err := c.inbox.recordDurably(hasNumber); err != nil { // the number stays used
+			return err
+		}
+	}
+	for _, part := range parts {
+		err := durable.Rename(part.Path, filepath.Join(folder, filepath.Base(part.Path)))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // another process may have claimed it
+			return err
+		}
+	}
+	if err := paths.SyncFolder(folder); err != nil {
+		return err
+	}
+	return c.claimed.add(c.inbox, parts)
+}

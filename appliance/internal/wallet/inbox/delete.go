@@ -1,0 +1,182 @@
+package inbox
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
+	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
+	"github.com/holdmail/holdmail/storage/durable"
+)
+
+// ErrNotDeleted explains ErrBusy to a user who wants to delete.
+var ErrNotDeleted = errors.New("nothing is deleted, because a read is still printing: stop it, and delete again")
+
+// Delete removes entries with their parts and their folders in files/, and returns how many are gone. A new entry first gets
+// a number. The numbers are never used again, and a copy does not bring the entries back. linksOf returns the argument of
+// Claim for an entry. Delete works on a full disk. It returns ErrBusy if another process shows entries for long.
+func (in Inbox) Delete(ctx context.Context, entries []Entry, linksOf func(Entry) [][]didcrypt.PartLink) (deleted int, err error) {
+	if len(entries) == 0 {
+		return 0, nil
+	}
+	folder, err := in.lock(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer folder.Close()
+	removeUnjoined(in.path(filesFolder))
+	isChosen, gone, parts, claims := OneOf(entries), map[string]bool{}, partSet{}, in.Claims()
+	removeFiles := func(e Entry) error {
+		if err := owned.RemoveAll(in.FilesOf(e)); err != nil {
+			return err
+		}
+		return claims.removeParts(e, linksOf(e), parts)
+	}
+	if err := in.rememberOrEmpty(isChosen, removeFiles); err != nil {
+		return 0, err
+	}
+	entries, err = in.SeenIf(isChosen)
+	for _, e := range entries {
+		if ctx.Err() != nil {
+			break
+		}
+		failed := removeFiles(e) // the envelope goes last, so that another try finds the number
+		if failed == nil {
+			failed = owned.RemoveAll(e.Path)
+		}
+		if failed == nil {
+			gone[e.ID] = true
+		}
+		err = cmp.Or(err, failed)
+	}
+	deleted = len(gone)
+	for id := range parts {
+		gone[id] = true
+	}
+	return deleted, cmp.Or(err, context.Cause(ctx), in.syncNames(), in.removeTraces(gone), claims.claimed.add(in, parts))
+}
+
+// remember numbers the chosen entries that are new, and records all chosen entries durably.
+func (in Inbox) remember(isChosen func(Entry) bool) error {
+	fresh, err := in.waitingIf(isChosen)
+	if err != nil {
+		return err
+	}
+	if len(fresh) > 0 {
+		if _, err := in.number(context.Background(), fresh, func(Entry) error { return nil }); err != nil {
+			return err
+		}
+	}
+	return in.recordDurably(isChosen)
+}
+
+// rememberOrEmpty is like remember. On a full disk, it makes room by emptying the chosen envelopes, whose names keep the
+// numbers meanwhile. It calls removeFiles while an envelope still names its parts.
+func (in Inbox) rememberOrEmpty(isChosen func(Entry) bool, removeFiles func(Entry) error) error {
+	if err := in.remember(isChosen); !durable.IsFull(err) {
+		return err
+	}
+	fresh, errNew := in.waitingIf(isChosen)
+	seen, errSeen := in.SeenIf(isChosen)
+	if err := cmp.Or(errNew, errSeen); err != nil {
+		return err
+	}
+	for _, e := range append(fresh, seen...) {
+		if err := removeFiles(e); err != nil {
+			return err
+		}
+		f, err := owned.OpenFile(e.Path, os.O_WRONLY|os.O_TRUNC)
+		if err != nil {
+			return err
+		}
+		f.Close()
+		os.Chtimes(e.Path, e.Arrived, e.Arrived) // this only matters if the entry stays
+	}
+	if err := in.remember(isChosen); err != nil { // the free blocks may have gone to root's reserve
+		return fmt.Errorf("the messages are emptied, but stay listed; make room on the disk, and delete them again: %w", err)
+	}
+	return nil
+}
+
+// removeParts removes the parts of a letter, and those that it could claim. It adds them to removed. It needs no free space.
+func (c *Claims) removeParts(letter Entry, files [][]didcrypt.PartLink, removed partSet) error {
+	parts := c.inbox.heldBy(letter)
+	if len(files) > 0 {
+		found, err := c.unclaimed(idsWithout(idsOf(files), nil))
+		if err != nil {
+			return err
+		}
+		maps.Copy(parts, found)
+	}
+	for id, part := range parts {
+		if part.Number > 0 {
+			if err := owned.RemoveAll(c.inbox.FilesOf(part)); err != nil {
+				return err
+			}
+		}
+		if err := owned.RemoveAll(part.Path); err != nil {
+			return err
+		}
+		removed[id] = part
+	}
+	return owned.RemoveAll(c.inbox.partsOf(letter))
+}
+
+// recordDurably returns nil once recordFile is on the disk, with the chosen entries of seen/.
+func (in Inbox) recordDurably(isChosen func(Entry) bool) error {
+	_, unrecorded, err := in.history()
+	if err != nil {
+		return err
+	}
+	if err := in.record(slices.DeleteFunc(unrecorded, func(e Entry) bool { return !isChosen(e) })); err != nil {
+		return err
+	}
+	f, err := owned.OpenFile(in.path(recordFile), os.O_RDWR)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(f.Sync(), f.Close(), paths.SyncFolder(string(in)))
+}
+
+// removeTraces removes the late copies, the marks, the summaries and the senders' keys of the envelopes with these ids.
+func (in Inbox) removeTraces(ids map[string]bool) (err error) {
+	const idLength = 36
+	for _, folder := range []string{newFolder, partsFolder, unopenedFolder, formerFolder, sendersFolder} {
+		files, _ := os.ReadDir(in.path(folder)) // most inboxes lack some of them
+		for _, f := range files {
+			name := f.Name()
+			if folder == partsFolder { // a killed fetch leaves an unfinished copy of a part
+				name = strings.TrimPrefix(name, ".")
+			}
+			if ids[name[:min(len(name), idLength)]] {
+				err = cmp.Or(err, owned.RemoveAll(in.path(folder, f.Name())))
+			}
+		}
+	}
+	return err
+}
+
+// Prune removes the summaries and the claimed parts without an envelope, as far as it can.
+func (in Inbox) Prune() {
+	orphans := withSuffix(in.path(sendersFolder), summarySuffix)
+	maps.Copy(orphans, withSuffix(in.path(sendersFolder), partsSuffix))
+	if len(orphans) == 0 {
+		return
+	}
+	found := func(e Entry) bool { delete(orphans, e.ID); return false }
+	_, errNew := in.waitingIf(found) // the new entries come first, so that one that moves is in one of the lists
+	if _, errSeen := in.SeenIf(found); errNew != nil || errSeen != nil {
+		return
+	}
+	for id := range orphans {
+		owned.RemoveAll(in.SummaryFile(Entry{ID: id}))
+		owned.RemoveAll(in.partsOf(Entry{ID: id}))
+	}
+}

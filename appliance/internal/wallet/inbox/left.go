@@ -1,0 +1,150 @@
+package inbox
+
+import (
+	"encoding/json"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
+	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
+	"github.com/holdmail/holdmail/storage/filelock"
+)
+
+const (
+	// leftFolder has a file for each mailbox in which this computer has left parts.
+	leftFolder = "left"
+	// takenFile lists the loose parts that this computer has removed from a relay.
+	takenFile = "parts-taken"
+	// goneFile lists the loose parts that were left at a relay, and have gone from there.
+	goneFile = "parts-gone"
+)
+
+// Left is what this computer has left in one mailbox. Losing it only repeats downloads.
+type Left struct {
+	Parts []LeftPart `json:"parts"` // in the order of the relay
+}
+
+// LeftPart is a part that this computer has downloaded, and has not removed from the relay. The inbox may lack it.
+type LeftPart struct {
+	ID       string    `json:"id"`
+	RelayID  string    `json:"relayId"`
+	Bytes    int64     `json:"bytes"`
+	Received time.Time `json:"received"` // by the relay's clock
+	Fetched  time.Time `json:"fetched"`
+}
+
+// LeftIn returns what KeepLeft has saved for a mailbox, which may have any name. A damaged file counts as missing.
+func (in Inbox) LeftIn(mailbox string) (left Left) {
+	text, err := os.ReadFile(in.mailboxFile(leftFolder, mailbox))
+	if err != nil || json.Unmarshal(text, &left) != nil {
+		return Left{}
+	}
+	return left
+}
+
+// KeepLeft saves what is left in a mailbox. Without parts, it saves nothing.
+func (in Inbox) KeepLeft(mailbox string, left Left) error {
+	if len(left.Parts) == 0 {
+		return owned.RemoveAll(in.mailboxFile(leftFolder, mailbox))
+	}
+	return keepForMailbox(in, leftFolder, mailbox, left)
+}
+
+// IsLoose reports whether the inbox has a part that no letter has claimed.
+func (in Inbox) IsLoose(id string) bool { return paths.IsTaken(in.path(partsFolder, id)) }
+
+// Claimed returns the ids of all parts that letters have claimed, also of deleted ones.
+func (in Inbox) Claimed() (map[string]bool, error) {
+	var claimed claimedIDs
+	err := claimed.update(in)
+	return claimed.has, err
+}
+
+// Take returns those of the parts that are loose. They may then be removed from their relay: they are on the disk, and
+// no Drop removes them.
+func (in Inbox) Take(parts []LeftPart) ([]LeftPart, error) {
+	defer in.lockLoose()()
+	parts = slices.DeleteFunc(slices.Clone(parts), func(p LeftPart) bool { return !in.IsLoose(p.ID) })
+	if len(parts) == 0 {
+		return nil, nil
+	}
+	if err := paths.SyncFolder(in.PartsFolder()); err != nil {
+		return nil, err
+	}
+	return parts, in.addTo(takenFile, parts)
+}
+
+// NoteGone records that parts have gone from the relay at which they were left.
+func (in Inbox) NoteGone(parts []LeftPart) error {
+	if !slices.ContainsFunc(parts, func(p LeftPart) bool { return in.IsLoose(p.ID) }) {
+		return nil
+	}
+	defer in.lockLoose()()
+	return in.addTo(goneFile, parts)
+}
+
+// Awaited returns the parts without those that have gone from their relay, unless this computer has taken them. Their
+// letter has most likely gone with them, to another computer.
+func (in Inbox) Awaited(parts LooseParts) LooseParts {
+	if len(parts) == 0 {
+		return nil
+	}
+	isGone, _ := in.idsIn(goneFile) // after a failure, the owner is only told without need
+	isTaken, _ := in.idsIn(takenFile)
+	return slices.DeleteFunc(slices.Clone(parts), func(p LoosePart) bool { return isGone[p.ID] && !isTaken[p.ID] })
+}
+
+// addTo adds parts to a list of ids, and removes those from it that are not loose.
+func (in Inbox) addTo(list string, parts []LeftPart) error {
+	ids, err := in.idsIn(list)
+	if err != nil {
+		return err
+	}
+	for _, p := range parts {
+		ids[p.ID] = true
+	}
+	var lines []byte
+	for id := range ids {
+		if in.IsLoose(id) {
+			lines = append(lines, id+"\n"...)
+		}
+	}
+	return owned.ReplaceFile(in.path(list), lines)
+}
+
+// Drop is like RemoveLoose for parts that a fetch has seen at a relay. It spares those that another command has taken from there.
+func (in Inbox) Drop(parts LooseParts) (dropped LooseParts, err error) {
+	if len(parts) == 0 {
+		return nil, nil
+	}
+	defer in.lockLoose()()
+	taken, err := in.idsIn(takenFile)
+	if err != nil {
+		return nil, err
+	}
+	return in.RemoveLoose(slices.DeleteFunc(slices.Clone(parts), func(p LoosePart) bool { return taken[p.ID] }))
+}
+
+func (in Inbox) idsIn(list string) (map[string]bool, error) {
+	text, err := os.ReadFile(in.path(list))
+	if err != nil && !os.IsNotExist(err) {
+		return nil, err
+	}
+	ids := map[string]bool{}
+	for id := range strings.FieldsSeq(string(text)) {
+		ids[id] = true
+	}
+	return ids, nil
+}
+
+// lockLoose keeps Take, NoteGone and Drop apart, if the disk has locks.
+func (in Inbox) lockLoose() (unlock func()) {
+	lock, err := filelock.OpenFolder(in.PartsFolder())
+	if err != nil {
+		return func() {}
+	}
+	filelock.Wait(lock, filelock.Exclusive)
+	return func() { lock.Close() }
+}

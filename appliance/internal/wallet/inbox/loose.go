@@ -1,0 +1,141 @@
+package inbox
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
+	"github.com/holdmail/holdmail/storage/durable"
+)
+
+const (
+	// partsFolder has the loose parts, which no letter has claimed. The time of each file is when this computer last received it.
+	partsFolder = "parts"
+	// reportedFile has the size of the loose parts that the owner knows of, in bytes.
+	reportedFile = "parts-reported"
+	// searchedFile has the number up to which each letter that lacks parts has a mark.
+	searchedFile = "parts-searched"
+)
+
+// LooseParts are the parts that no letter has claimed, oldest first.
+type LooseParts []LoosePart
+
+// LoosePart is a file in parts/.
+type LoosePart struct {
+	ID    string
+	Saved time.Time
+	Bytes int64
+}
+
+// Bytes returns the size of the files.
+func (parts LooseParts) Bytes() (sum int64) {
+	for _, p := range parts {
+		sum += p.Bytes
+	}
+	return sum
+}
+
+// Size describes the size of the files, rounded up.
+func (parts LooseParts) Size() string { return fmt.Sprint((parts.Bytes()+1e6-1)/1e6, " MB") }
+
+// PartsFolder returns the folder of the loose parts.
+func (in Inbox) PartsFolder() string { return in.path(partsFolder) }
+
+// Loose returns the loose parts. It first removes the copies of claimed parts, which a second relay may have brought,
+// and what killed fetches have left.
+func (in Inbox) Loose() (parts LooseParts, err error) {
+	removeAbandoned(in.PartsFolder(), time.Now())
+	entries, err := in.looseIf(func(Entry) bool { return true })
+	if err != nil || len(entries) == 0 {
+		return nil, err
+	}
+	var claimed claimedIDs
+	if err := claimed.update(in); err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		if claimed.has[e.ID] {
+			owned.RemoveAll(e.Path) // the next call tries again
+		} else {
+			parts = append(parts, LoosePart{e.ID, e.Arrived, e.bytes})
+		}
+	}
+	slices.SortFunc(parts, func(a, b LoosePart) int { return cmp.Or(a.Saved.Compare(b.Saved), cmp.Compare(a.ID, b.ID)) })
+	return parts, nil
+}
+
+func (in Inbox) looseIf(wanted func(Entry) bool) ([]Entry, error) {
+	return in.list(partsFolder, func(name string) (Entry, bool) { return Entry{ID: name}, wanted(Entry{ID: name}) })
+}
+
+// RemoveLoose removes loose parts, and returns those that are gone. It does not remember them, because another relay may
+// still bring them with their letter.
+func (in Inbox) RemoveLoose(parts LooseParts) (removed LooseParts, err error) {
+	for _, p := range parts {
+		if failed := owned.RemoveAll(in.path(partsFolder, p.ID)); failed != nil {
+			err = cmp.Or(err, failed)
+		} else {
+			removed = append(removed, p)
+		}
+	}
+	return removed, err
+}
+
+// SortOutParts calls SortOutPart for each new entry.
+func (in Inbox) SortOutParts() {
+	fresh, _ := in.waiting() // ShowNew reports the error
+	for _, e := range fresh {
+		in.SortOutPart(e)
+	}
+}
+
+// SortOutPart makes a new entry a loose part if it is a part that an older release has saved. It reports whether it has done so.
+func (in Inbox) SortOutPart(e Entry) bool {
+	if !isPart(e) || owned.MakeFolder(in.PartsFolder()) != nil {
+		return false
+	}
+	os.Chtimes(e.Path, time.Now(), time.Now()) // after a failure, the week counts from its arrival at the relay
+	return durable.Rename(e.Path, in.path(partsFolder, e.ID)) == nil
+}
+
+// ReportedBytes returns the size that KeepReportedBytes has saved, or 0.
+func (in Inbox) ReportedBytes() int64 { return in.readCount(reportedFile) }
+
+// KeepReportedBytes saves the size of the loose parts that the owner knows of.
+func (in Inbox) KeepReportedBytes(bytes int64) { in.keepCount(reportedFile, bytes) }
+
+// readCount returns the number in a file, or 0 if that is missing or damaged.
+func (in Inbox) readCount(name string) int64 {
+	text, _ := os.ReadFile(in.path(name))
+	count, _ := strconv.ParseInt(string(text), 10, 64)
+	return count
+}
+
+// keepCount saves a number in a file, if it can. A failure only repeats a search or a notice.
+func (in Inbox) keepCount(name string, count int64) {
+	if count == 0 {
+		owned.RemoveAll(in.path(name))
+	} else {
+		owned.ReplaceFile(in.path(name), strconv.AppendInt(nil, count, 10))
+	}
+}
+
+// Describe tells the owner of loose parts. It holds after any fetch, because a wallet cannot tell an upload from junk.
+func (in Inbox) Describe(parts LooseParts) string {
+	return fmt.Sprintf("%s of parts of files wait in %s for their message", parts.Size(), in.PartsFolder())
+}
+
+// WithLooseParts adds to the error of a full disk how much of it the loose parts take. It returns other errors, and nil, as they are.
+func (in Inbox) WithLooseParts(err error) error {
+	if !durable.IsFull(err) {
+		return err
+	}
+	if parts, _ := in.Loose(); len(parts) > 0 {
+		return fmt.Errorf("%w; %s", err, in.Describe(parts))
+	}
+	return err
+}

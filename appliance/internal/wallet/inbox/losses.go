@@ -1,0 +1,45 @@
+package inbox
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"os"
+
+	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
+	"github.com/holdmail/holdmail/appliance/status"
+)
+
+// lossesFolder has a file for each mailbox at which mail was lost, so that relays need no common lock.
+const lossesFolder = "losses"
+
+// ShownLosses returns what KeepShownLosses has saved for a mailbox, which may have any name. If the file is missing or
+// damaged, no losses count as shown.
+func (in Inbox) ShownLosses(mailbox string) (shown status.Losses) {
+	text, err := os.ReadFile(in.mailboxFile(lossesFolder, mailbox))
+	if err != nil || json.Unmarshal(text, &shown) != nil || shown.Expired.Count < 0 || shown.Refused.Count < 0 {
+		return status.Losses{}
+	}
+	return shown
+}
+
+// KeepShownLosses saves the counts of a mailbox that the user has seen.
+func (in Inbox) KeepShownLosses(mailbox string, shown status.Losses) error {
+	return keepForMailbox(in, lossesFolder, mailbox, shown)
+}
+
+func keepForMailbox[T status.Losses | Left](in Inbox, folder, mailbox string, value T) error {
+	text, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	if err := owned.MakeFolder(in.path(folder)); err != nil {
+		return err
+	}
+	return owned.ReplaceFile(in.mailboxFile(folder, mailbox), text)
+}
+
+func (in Inbox) mailboxFile(folder, mailbox string) string {
+	sum := sha256.Sum256([]byte(mailbox))
+	return in.path(folder, hex.EncodeToString(sum[:16]))
+}

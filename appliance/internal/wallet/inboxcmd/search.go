@@ -1,0 +1,123 @@
+package inboxcmd
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"golang.org/x/text/unicode/norm"
+
+	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+)
+
+// matcher returns a function that reports whether an item has all words of a search. ok is false if that is left for
+// another step.
+func (x *index) matcher(search string) func(*item) (matches, ok bool) {
+	terms := termsOf(search)
+	if len(terms) == 0 {
+		return func(*item) (bool, bool) { return true, true }
+	}
+	hasTerms := func(words string) bool {
+		return !slices.ContainsFunc(terms, func(term string) bool { return !strings.Contains(words, term) })
+	}
+	results := x.resultsOf(search)
+	return func(it *item) (bool, bool) {
+		if it.isCurrent() && it.words != "" {
+			return hasTerms(it.words), true
+		}
+		if matches, ok := results[it.ID]; ok {
+			return matches, true
+		}
+		words, ok := x.open(it)
+		matches := hasTerms(words)
+		if ok && it.words == "" {
+			results[it.ID] = matches
+		}
+		return matches, ok
+	}
+}
+
+func (x *index) resultsOf(search string) map[string]bool {
+	if x.searches[search] == nil {
+		if x.searches == nil || len(x.searches) == maxSearches {
+			x.searches = map[string]map[string]bool{}
+		}
+		x.searches[search] = map[string]bool{}
+	}
+	return x.searches[search]
+}
+
+// termsOf returns the words of a search, without the quotes and commas around them. Those count only if it has nothing else.
+func termsOf(search string) (terms []string) {
+	isAround := func(c rune) bool {
+		return unicode.Is(unicode.Quotation_Mark, c) || strings.ContainsRune(",،、״", c)
+	}
+	words := strings.Fields(fold(search))
+	for _, word := range words {
+		if term := strings.TrimFunc(word, isAround); term != "" {
+			terms = append(terms, term)
+		}
+	}
+	if len(terms) == 0 {
+		return words
+	}
+	return terms
+}
+
+// wordsOf returns the text, the sender's name and the file names of a letter, for a search. The result is never "".
+func wordsOf(l letter.Letter) string {
+	parts := []string{textOf(l), cmp.Or(l.Contact, l.Former, l.Name)}
+	for _, a := range l.Attachments {
+		parts = append(parts, a.Name, inbox.HarmlessName(a.Name))
+	}
+	return fold(strings.Join(parts, "\n"))
+}
+
+// plainLetters replaces the letters that Unicode does not decompose. Arabic keyboards have another yeh and kaf than Persian ones.
+var plainLetters = strings.NewReplacer("ß", "ss", "ł", "l", "ø", "o", "đ", "d", "ð", "d", "ħ", "h", "ŧ", "t", "æ", "ae", "œ", "oe", "þ", "th",
+	"\u064a", "\u06cc", "\u0649", "\u06cc", "\u0643", "\u06a9")
+
+const (
+	tatweel     = '\u0640' // stretches an Arabic word
+	arabicZero  = '\u0660'
+	persianZero = '\u06f0'
+)
+
+// fold returns a text without the differences that a search ignores. It folds the case after the compatible forms, because
+// some of these, such as the bold letters of mathematics, have no lower case.
+func fold(text string) string {
+	if !strings.ContainsFunc(text, func(c rune) bool { return c > unicode.MaxASCII }) {
+		return strings.ToLower(text)
+	}
+	text = strings.ReplaceAll(text, "´", "'") // it would decompose into a space and a mark
+	return plainLetters.Replace(contacts.Fold(strings.Map(plainDigit, withoutMarks(norm.NFKD.String(text)))))
+}
+
+// withoutMarks drops the marks of a decomposed text only in the scripts whose writers often leave them out. In others, such
+// as Devanagari and kana, a mark makes another word.
+func withoutMarks(text string) string {
+	var base rune
+	return strings.Map(func(c rune) rune {
+		switch {
+		case c == tatweel, unicode.Is(unicode.Cf, c): // the reader sees neither a soft hyphen nor a mark of direction
+			return -1
+		case !unicode.Is(unicode.Mn, c):
+			base = c
+		case unicode.In(base, unicode.Latin, unicode.Greek, unicode.Cyrillic, unicode.Hebrew, unicode.Arabic):
+			return -1
+		}
+		return c
+	}, text)
+}
+
+func plainDigit(c rune) rune {
+	for _, zero := range []rune{arabicZero, persianZero} {
+		if zero <= c && c <= zero+9 {
+			return '0' + c - zero
+		}
+	}
+	return c
+}

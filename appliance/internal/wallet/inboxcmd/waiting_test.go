@@ -1,0 +1,90 @@
+package inboxcmd
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/wallet/receiving"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
+)
+
+// waiting returns the name of each recipient with the number of its messages.
+func (o *owner) waiting() string {
+	var lines []string
+	for _, b := range o.state("").Waiting {
+		lines = append(lines, fmt.Sprint(b.Name, ":", b.Messages))
+	}
+	return strings.Join(lines, " ")
+}
+
+func TestWaitingMailHasALineForEachRecipientAndNoBanner(t *testing.T) {
+	t.Parallel()
+	o := newOwner(t)
+	ben, may := o.meet("ben"), o.meet("may")
+	ben.status.Store(http.StatusServiceUnavailable)
+	may.status.Store(http.StatusServiceUnavailable)
+	o.send(draft{Contact: "ben", Text: "one"})
+	o.send(draft{Contact: "may", Text: "two"})
+	o.send(draft{Contact: "ben", Text: "three"})
+	want(t, "lines", o.waiting(), "ben:2 may:1")
+	wallettest.WantSaid(t, o.state("").Waiting[1].Cause, "503")
+	want(t, "notes of a turn", len(o.conversation(conversationQuery{With: may.DID(), Count: 1}).Turns[0].Own.Notes), 0)
+
+	ben.status.Store(http.StatusAccepted)
+	await(t, "the delivery", func() bool { return o.waiting() == "may:1" })
+	want(t, "banners", fmt.Sprint(o.state("").Notices), "[]")
+}
+
+func TestALineHasTheCauseOfTheLatestAttempt(t *testing.T) {
+	t.Parallel()
+	o := newOwner(t)
+	ben := o.meet("ben")
+	ben.status.Store(http.StatusServiceUnavailable)
+	o.send(draft{Contact: "ben", Text: "ok"})
+	for _, status := range []int32{http.StatusBadGateway, http.StatusTooManyRequests} {
+		ben.status.Store(status)
+		await(t, fmt.Sprint("the cause ", status), func() bool { return strings.Contains(o.state("").Waiting[0].Cause, fmt.Sprint("(", status)) })
+	}
+}
+
+func TestALaterCommandShowsWhatWaits(t *testing.T) {
+	t.Parallel()
+	first := newOwner(t)
+	first.meet("ben").status.Store(http.StatusServiceUnavailable)
+	first.send(draft{Contact: "ben", Text: "ok"})
+	later := newOwner(t, func(f *receiving.FetchFlags) {
+		*f = first.flags
+		f.Offline = true
+	})
+	want(t, "lines", later.waiting(), "ben:1")
+	wallettest.WantSaid(t, later.state("").Waiting[0].Cause, "(503")
+	if a, b := first.state("").Command, later.state("").Command; a.Version != b.Version || a.Run == b.Run {
+		t.Errorf("the commands are %+v and %+v, want two runs of one version", a, b)
+	}
+}
+
+func TestARefusalNamesItsDraftAndTheLimitButNoSetting(t *testing.T) {
+	o := newOwner(t)
+	o.meet("ben").status.Store(http.StatusRequestEntityTooLarge)
+	const size = 3_100_000
+	token := wallettest.Ask[ticket](t, o.page, "prepare", draft{Contact: "ben", Files: []draftFile{{"a", size}}}).Token
+	got := o.submit(token, strings.NewReader(strings.Repeat("x", size)))
+	if got.State != sent.NotSent || !strings.Contains(got.Reason, "2.9 MB") || strings.Contains(got.Reason, "_") {
+		t.Errorf("got %+v, want a refusal with the limit and without a setting", got)
+	}
+	want(t, "token", o.awaitNotice("your message to ben was not sent: "+got.Reason).Token, token)
+}
+
+func TestACauseLosesTheAdviceForATerminal(t *testing.T) {
+	for cause, plain := range map[string]string{
+		"too large; files of up to 2.9 MB in total fit, and its operator can raise ARCHON_X; more": "too large; files of up to 2.9 MB in total fit; more",
+		"try smaller files, or the operator can raise ARCHON_X or client_y of nginx":               "try smaller files",
+		"a login page; to end its tries, run: holdmail outbox --cancel 12345678 --mail m":          "a login page",
+		"the relay at http://a_b_c cannot take it now (503: busy)":                                 "the relay at http://a_b_c cannot take it now (503: busy)",
+	} {
+		want(t, cause, plainCause(cause), plain)
+	}
+}

@@ -1,0 +1,153 @@
+package letter
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
+)
+
+// A file costs a sender a few bytes, and the reader a block of the disk and two syncs.
+const (
+	maxFiles       = 100  // of one message
+	maxOfStrangers = 1000 // written in an hour, of all messages that are not proved to be from a contact
+	// maxUnsaved is the number of messages with the mark inbox.Unsaved from which a stranger's message gets none.
+	maxUnsaved = 1000
+)
+
+// ErrUnmarked means that a file is not saved, and that its message lacks the mark inbox.Unsaved all the same.
+var ErrUnmarked = errors.New("a file is not saved, and that cannot be noted")
+
+// content is an attachment that can be saved.
+type content interface {
+	// Find returns the path at which Save has saved it, or "".
+	Find(folder string) string
+	// Save saves it, unless the folder has it, and returns its path.
+	Save(folder string) (string, error)
+}
+
+// inline is an attachment that is in the envelope of its letter.
+type inline struct {
+	didcrypt.Attachment
+	index int
+}
+
+func (a inline) Find(folder string) string {
+	return inbox.FindAttachment(folder, a.Filename, a.Content, a.index)
+}
+
+func (a inline) Save(folder string) (string, error) {
+	return inbox.SaveAttachment(folder, a.Filename, a.Content)
+}
+
+// attach lists the attachments, and either saves them or looks for their files. It keeps the mark inbox.Unsaved up to date,
+// and returns the first error of the disk.
+func (o *Opener) attach(l *Letter, e inbox.Entry, attachments []didcrypt.Attachment, parts map[int]*Parts, saves bool) error {
+	wasUnsaved := len(attachments) > 0 && !o.InMemory && o.Inbox.Has(e, inbox.Unsaved)
+	saves = saves || wasUnsaved
+	isPostponed := false // the next read saves the further files of a contact
+	if !o.AllFiles && !o.InMemory && len(attachments) > maxFiles {
+		savesAll := saves && l.Contact != ""
+		isPostponed = savesAll && !wasUnsaved && o.lacksFurtherFile(e, attachments, parts)
+		if isPostponed || !savesAll {
+			attachments, l.Omitted = attachments[:maxFiles], len(attachments)-maxFiles
+		}
+	}
+	omitted := l.Omitted
+	err := o.saveEach(l, e, attachments, parts, saves)
+	switch {
+	case err != nil || isPostponed:
+		return o.markUnsaved(l, e, err)
+	case wasUnsaved && l.Omitted == omitted:
+		o.Inbox.Unmark(e, inbox.Unsaved) // after a failure, the next read tries again
+	}
+	return nil
+}
+
+// markUnsaved gives an entry the mark inbox.Unsaved. It returns cause, which may be nil, or ErrUnmarked.
+func (o *Opener) markUnsaved(l *Letter, e inbox.Entry, cause error) error {
+	if l.Contact == "" && len(o.Inbox.UnsavedIDs()) >= maxUnsaved {
+		return cause
+	}
+	if err := o.Inbox.Mark(e, inbox.Unsaved); err != nil {
+		return fmt.Errorf("%w: %w", ErrUnmarked, cmp.Or(cause, err))
+	}
+	return cause
+}
+
+// lacksFurtherFile reports whether a whole file after the first maxFiles is not saved.
+func (o *Opener) lacksFurtherFile(e inbox.Entry, attachments []didcrypt.Attachment, parts map[int]*Parts) bool {
+	for i := maxFiles; i < len(attachments); i++ {
+		if _, c := o.describe(e, i, attachments[i], parts[i]); c != nil && c.Find(o.folderOf(e)) == "" {
+			return true
+		}
+	}
+	return false
+}
+
+func (o *Opener) folderOf(e inbox.Entry) string { return cmp.Or(o.Folder, o.Inbox.FilesOf(e)) }
+
+// saveEach is attach for attachments within maxFiles.
+func (o *Opener) saveEach(l *Letter, e inbox.Entry, attachments []didcrypt.Attachment, parts map[int]*Parts, saves bool) (first error) {
+	isCounted := !o.AllFiles && !o.InMemory && l.Contact == ""
+	folder := o.folderOf(e)
+	for i, a := range attachments {
+		listed, c := o.describe(e, i, a, parts[i])
+		if c != nil && !o.InMemory && (isCounted || !saves) {
+			listed.Path = c.Find(folder)
+		}
+		switch {
+		case c == nil || listed.Path != "": // there is nothing to save
+		case o.InMemory:
+			listed.Content, listed.Parts = a.Content, parts[i]
+		case !saves:
+			listed.Error = fmt.Sprintf(`"holdmail read %d" saves it`, e.Number)
+		case isCounted && !o.countFile():
+			l.Omitted++
+			continue
+		default:
+			path, err := c.Save(folder)
+			if err == nil {
+				listed.Path = path
+				break
+			}
+			listed.Error = err.Error()
+			if !errors.Is(err, ErrIncomplete) {
+				first = cmp.Or(first, err)
+			}
+		}
+		l.Attachments = append(l.Attachments, listed)
+	}
+	return first
+}
+
+// describe lists an attachment, and returns its content if that can be saved. parts is nil unless it has come in parts.
+func (o *Opener) describe(e inbox.Entry, index int, a didcrypt.Attachment, parts *Parts) (Attachment, content) {
+	listed := Attachment{Name: a.Filename, MediaType: a.MediaType, Bytes: int64(len(a.Content)), Links: a.Links}
+	switch {
+	case parts != nil:
+		listed.Bytes, listed.Links = parts.Bytes(), nil
+		if err := parts.checkPresent(o.OfArchive); err != nil {
+			listed.Error = err.Error()
+			return listed, nil
+		}
+		return listed, inbox.Joined{Inbox: o.Inbox, Letter: e, Index: index, Name: a.Filename, Bytes: listed.Bytes, Content: parts}
+	case a.Content != nil:
+		return listed, inline{a, index}
+	case len(a.Links) == 0:
+		listed.Error = "it is damaged"
+	}
+	return listed, nil
+}
+
+// countFile counts a stranger's file that is to be written, and reports whether it is within maxOfStrangers.
+func (o *Opener) countFile() bool {
+	if time.Since(o.countedFrom) > time.Hour {
+		o.ofStrangers, o.countedFrom = 0, time.Now()
+	}
+	o.ofStrangers++
+	return o.ofStrangers <= maxOfStrangers
+}

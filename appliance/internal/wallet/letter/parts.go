@@ -1,0 +1,146 @@
+package letter
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
+)
+
+// ErrIncomplete means that a part of a file is missing or wrong.
+var ErrIncomplete = errors.New("it is incomplete")
+
+// Parts is the content of an attachment that has come in parts. It is safe for concurrent use.
+type Parts struct {
+	links    []didcrypt.PartLink
+	places   []string // the path of each part, or ""
+	secrets  []didcrypt.Secret
+	maxBytes int64
+}
+
+// Bytes returns the size that the sender has named.
+func (p *Parts) Bytes() (sum int64) {
+	for _, link := range p.links {
+		sum += link.Bytes
+	}
+	return sum
+}
+
+// WriteTo writes the content, and keeps one part in memory. At a wrong part it stops with ErrIncomplete.
+func (p *Parts) WriteTo(w io.Writer) (written int64, err error) {
+	for i := range p.links {
+		content, err := p.Open(i)
+		if err != nil {
+			return written, err
+		}
+		n, err := w.Write(content)
+		written += int64(n)
+		if err != nil {
+			return written, err
+		}
+	}
+	return written, nil
+}
+
+// Open returns the content of the part with an index, once it has checked its digest and its size.
+func (p *Parts) Open(index int) ([]byte, error) {
+	envelope, err := readFile(p.places[index], p.maxBytes)
+	if err != nil {
+		return nil, fmt.Errorf("reading part %d: %w", index+1, err)
+	}
+	link := p.links[index]
+	if sha256.Sum256(envelope) == link.Digest {
+		opened, _ := didcrypt.Open(envelope, p.secrets, did.ID.Party) // after an error, it has no attachment
+		if files := opened.Message.Attachments; len(files) == 1 && int64(len(files[0].Content)) == link.Bytes {
+			return files[0].Content, nil
+		}
+	}
+	return nil, fmt.Errorf("%w, because part %d of %d is damaged", ErrIncomplete, index+1, len(p.links))
+}
+
+// checkPresent returns ErrIncomplete if parts are missing.
+func (p *Parts) checkPresent(ofArchive bool) error {
+	missing := len(slices.DeleteFunc(slices.Clone(p.places), func(path string) bool { return path != "" }))
+	if missing == 0 {
+		return nil
+	}
+	where := "parts may be late, or on another computer"
+	if ofArchive {
+		where += ", or in your mailbox: read without --archive"
+	}
+	return fmt.Errorf("%w, with %d of %d parts missing; %s", ErrIncomplete, missing, len(p.links), where)
+}
+
+// linksIn returns the links to the parts of each attachment, or nil if no attachment has parts.
+func linksIn(attachments []didcrypt.Attachment) (files [][]didcrypt.PartLink) {
+	for i, a := range attachments {
+		if links := a.Parts(); links != nil {
+			if files == nil {
+				files = make([][]didcrypt.PartLink, len(attachments))
+			}
+			files[i] = links
+		}
+	}
+	return files
+}
+
+// PartsIn returns the ids of the parts that the envelope of an entry links to. An envelope that does not open has none.
+func (o *Opener) PartsIn(e inbox.Entry, envelope []byte) []string {
+	opened, _, _ := o.decrypt(e, envelope)
+	return inbox.PartIDs(linksIn(opened.Message.Attachments))
+}
+
+// claim has a letter claim its parts. It returns the parts of the attachments that have some, by their index.
+func (o *Opener) claim(e inbox.Entry, attachments []didcrypt.Attachment) (map[int]*Parts, error) {
+	files := linksIn(attachments)
+	if files == nil {
+		return nil, nil
+	}
+	if o.claims == nil {
+		o.claims = o.Inbox.Claims()
+		o.claims.Lacks = o.Lacks
+	}
+	places, err := o.claims.Claim(e, files)
+	parts := map[int]*Parts{}
+	for i, links := range files {
+		if links != nil {
+			parts[i] = &Parts{links: links, places: places[i], secrets: o.Secrets, maxBytes: o.MaxBytes}
+		}
+	}
+	return parts, err
+}
+
+// Claim only has a letter claim its parts. isLinkless means that it has opened, and links to none. The error is one of the disk.
+func (o *Opener) Claim(e inbox.Entry) (isLinkless bool, err error) {
+	r := o.skim(e)
+	if _, onDisk := errors.AsType[*fs.PathError](r.Cause); onDisk && !errors.Is(r.Cause, fs.ErrNotExist) {
+		return false, r.Cause
+	}
+	parts, err := o.claim(e, r.opened.Message.Attachments)
+	return parts == nil && r.Cause == nil, err
+}
+
+// SortOutRepeats is Inbox.SortOutRepeats. An original that only needs the key of its sender counts as one that opens.
+func (o *Opener) SortOutRepeats() error {
+	opens := func(e inbox.Entry) bool {
+		l := o.Skim(e)
+		return l.Error == "" || l.Claimed != ""
+	}
+	return o.Inbox.SortOutRepeats(opens, func(e inbox.Entry) []string {
+		return inbox.PartIDs(linksIn(o.read(e).opened.Message.Attachments))
+	})
+}
+
+// Delete is Inbox.Delete with the parts that the letters link to.
+func (o *Opener) Delete(ctx context.Context, entries []inbox.Entry) (deleted int, err error) {
+	return o.Inbox.Delete(ctx, entries, func(e inbox.Entry) [][]didcrypt.PartLink {
+		return linksIn(o.skim(e).opened.Message.Attachments) // the parts of a letter that does not open expire as loose parts
+	})
+}

@@ -1,0 +1,201 @@
+package outbox
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
+	"github.com/holdmail/holdmail/storage/durable"
+)
+
+const (
+	partsSuffix = ".parts"
+	// stopSuffix makes the name of the lock that StopUpload holds.
+	stopSuffix = ".stop"
+)
+
+var (
+	// ErrCancelled means that a command has removed the parts of a letter, and is about to remove the letter.
+	ErrCancelled = errors.New("the upload has been cancelled")
+	// ErrNoParts means that the file with the parts of a letter is gone for another reason.
+	ErrNoParts = errors.New("its files are no longer in the outbox")
+	// ErrDamagedPart means that a part is not what was saved.
+	ErrDamagedPart = errors.New("its files are damaged in the outbox")
+)
+
+// Upload describes the parts of a letter, and how far each relay has got them.
+type Upload struct {
+	Bytes    int64    `json:"bytes"` // of the text and the files
+	Parts    []Part   `json:"parts"`
+	Progress Progress `json:"progress,omitzero"`
+}
+
+// Part describes the envelope of a part.
+type Part struct {
+	Digest []byte `json:"sha256"`
+	Size   int64  `json:"size"`
+}
+
+// Progress has an entry for each endpoint that has confirmed parts.
+type Progress map[string]Confirmed
+
+// Confirmed says how many parts a relay has, counted from the first.
+type Confirmed struct {
+	Parts int       `json:"parts"`
+	Since time.Time `json:"since"` // when it confirmed the first
+	// Receipt is the relay's newest, with which it can tell that it has lost one of these parts. It is "" at an older relay.
+	Receipt string `json:"receipt,omitzero"`
+}
+
+// Size returns the size of all parts, in bytes. It is 0 for a nil Upload.
+func (u *Upload) Size() int64 {
+	if u == nil {
+		return 0
+	}
+	return u.offset(len(u.Parts))
+}
+
+func (u *Upload) offset(part int) (sum int64) {
+	for _, p := range u.Parts[:part] {
+		sum += p.Size
+	}
+	return sum
+}
+
+// BytesIn returns the share of Bytes that so many parts stand for.
+func (u *Upload) BytesIn(parts int) int64 { return u.Bytes * u.offset(parts) / u.Size() }
+
+// Uploaded returns the share of Bytes that one relay has at most.
+func (u *Upload) Uploaded() int64 {
+	most := 0
+	for _, c := range u.Progress {
+		most = max(most, c.Parts)
+	}
+	return u.BytesIn(most)
+}
+
+func (u *Upload) isValid() bool {
+	for _, c := range u.Progress {
+		if c.Parts < 0 || c.Parts > len(u.Parts) {
+			return false
+		}
+	}
+	return len(u.Parts) > 0 && !slices.ContainsFunc(u.Parts, func(p Part) bool { return p.Size <= 0 || p.Size > maxFile })
+}
+
+// SaveParts replaces the parts in the slot, and holds one in memory at a time. They are on the disk when it returns
+// without an error, and are removed after one. Unlock removes them unless a letter with them was saved.
+func (s *Slot) SaveParts(envelopes iter.Seq2[[]byte, error]) (parts []Part, err error) {
+	if err := s.inPlace(); err != nil {
+		return nil, err
+	}
+	f, err := owned.OpenFile(s.box.path(s.id+partsSuffix), os.O_WRONLY|os.O_TRUNC)
+	if err != nil {
+		return nil, err
+	}
+	s.isChanged = true
+	defer func() {
+		if err = cmp.Or(err, f.Close()); err != nil {
+			s.box.removeParts(s.id) // Unlock tries again
+		}
+	}()
+	for envelope, err := range envelopes {
+		if err != nil {
+			return nil, err
+		}
+		if _, err := f.Write(envelope); err != nil {
+			return nil, err
+		}
+		sum := sha256.Sum256(envelope)
+		parts = append(parts, Part{sum[:], int64(len(envelope))})
+	}
+	return parts, f.Sync()
+}
+
+// Part returns the envelope of a part, counted from 0. The error may be ErrDamagedPart, or that of CheckParts. The file is open
+// only during the call, so that it can be removed on every system.
+func (s *Slot) Part(u *Upload, i int) ([]byte, error) {
+	f, err := durable.OpenFile(s.box.path(s.id+partsSuffix), os.O_RDONLY, 0)
+	if err != nil {
+		return nil, cmp.Or(s.CheckParts(), err)
+	}
+	defer f.Close()
+	envelope := make([]byte, u.Parts[i].Size)
+	if _, err := f.ReadAt(envelope, u.offset(i)); err != nil && err != io.EOF {
+		return nil, fmt.Errorf("its files cannot be read in the outbox: %w", err)
+	}
+	if sum := sha256.Sum256(envelope); !bytes.Equal(sum[:], u.Parts[i].Digest) {
+		return nil, ErrDamagedPart
+	}
+	return envelope, nil
+}
+
+// CheckParts returns ErrCancelled or ErrNoParts if the parts are gone, and another error if the whole outbox is.
+func (s *Slot) CheckParts() error {
+	if s.box.HasParts(s.id) {
+		return nil
+	}
+	if s.box.IsBusy(s.id + stopSuffix) {
+		return ErrCancelled
+	}
+	return cmp.Or(s.inPlace(), ErrNoParts)
+}
+
+// SaveProgress changes only the progress of the letter in the slot, if that is in parts.
+func (s *Slot) SaveProgress(p Progress) error {
+	return s.Change(func(l *Letter) {
+		if l.Upload != nil {
+			l.Upload.Progress = p
+		}
+	})
+}
+
+// HasParts reports false if a letter is known to lack its file of parts.
+func (o Outbox) HasParts(id string) bool {
+	_, err := os.Lstat(o.path(id + partsSuffix))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// StopUpload removes the parts of a letter without its lock, which stops an upload that has the lock. Until end is called,
+// other commands leave the letter to the caller.
+func (o Outbox) StopUpload(id string) (end func()) {
+	mark, err := o.Lock(id + stopSuffix)
+	o.removeParts(id) // after a failure, the caller waits for the end of the upload
+	if err != nil {
+		return func() {}
+	}
+	return mark.Unlock
+}
+
+func (o Outbox) removeParts(id string) error { return durable.Remove(o.path(id + partsSuffix)) }
+
+// RemoveStrayParts removes parts without a letter, unless a command holds their lock.
+func (o Outbox) RemoveStrayParts(id string) {
+	if !o.hasStrayParts(id) {
+		return
+	}
+	if slot, err := o.Lock(id); err == nil {
+		slot.Unlock()
+	}
+}
+
+// hasStrayParts reports false for a letter that cannot be read, because that may pass.
+func (o Outbox) hasStrayParts(id string) bool {
+	if !o.HasParts(id) {
+		return false
+	}
+	l, err := o.Letter(id)
+	if err != nil {
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	return l.Upload == nil
+}

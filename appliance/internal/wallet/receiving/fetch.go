@@ -1,0 +1,430 @@
+package receiving
+
+import (
+	"cmp"
+	"context"
+	"crypto/ed25519"
+	"errors"
+	"fmt"
+	"io/fs"
+	"sync"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/client/pickup"
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/wallet"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
+)
+
+// collector fetches the mail of an account from all its relays into its inbox. It alone calls an adviser and a gatherer.
+type collector struct {
+	account
+	cursors   *cursors // may be nil
+	directory *directory
+	senders   *lookups // looks up the senders of new mail
+	gatherer  *gatherer
+	unsorted  *unsorted           // nil unless the mailbox is a wallet's, and read removes mail from it
+	silences  *transport.Silences // learns which fetches have timed out; may be nil
+	// headStart is how long follow waits for the first answers of the relays before it shows mail.
+	headStart time.Duration
+}
+
+// newCollector returns a collector. The caller must close its senders.
+func newCollector(ctx context.Context, a account) collector {
+	c := collector{account: a, cursors: &cursors{}, directory: newDirectory(a), gatherer: &gatherer{account: a}}
+	c.senders = newLookups(ctx, c.directory, maxSenders)
+	if !c.keepsAll() && isOfWallet(a.owner) {
+		c.unsorted = &unsorted{ids: map[string]bool{}}
+	}
+	return c
+}
+
+// connectEager is like connect for a client that saves round trips.
+func (c collector) connectEager(ctx context.Context, address string) (*client.Client, error) {
+	relay, err := c.connect(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	return relay.Eager(), nil
+}
+
+// orderWait is how long the mail of one relay waits for the other relays, so that all mail is shown by its arrival.
+const orderWait = 2 * time.Second
+
+// awaitFetches waits for the end of one of the running fetches, and then up to orderWait for the others. It returns how many
+// still run.
+func awaitFetches(done <-chan struct{}, running int) int {
+	<-done
+	late := time.After(orderWait)
+	for running--; running > 0; running-- {
+		select {
+		case <-done:
+		case <-late:
+			return running
+		}
+	}
+	return 0
+}
+
+// collect fetches from all relays at once, and calls show as they answer. A slow relay holds up other mail only for orderWait.
+// Warnings come last, where the mail does not push them off the screen.
+func (c collector) collect(ctx context.Context, show func() error) error {
+	addresses, err := c.addresses()
+	if err != nil {
+		return err
+	}
+	errs := make([]error, len(addresses))
+	done := make(chan struct{})
+	found, relays := make([]findings, len(addresses)), make([]*client.Client, len(addresses))
+	adviser := adviser{account: c.account, losses: &lossQueue{}, refused: c.gatherer.noteRefusal}
+	adviser.losses.origin = func(address string) wallet.Origin { return adviser.originIn(ctx, found, address) }
+	drained := time.Now()
+	var running sync.WaitGroup
+	for i, address := range addresses {
+		running.Go(func() {
+			finishNotices := adviser.startNotices(ctx, address)
+			start := time.Now()
+			relay, err := c.connectEager(ctx, address)
+			if err == nil {
+				err = c.fetch(ctx, adviser.withLosses(relay, address), c.inbox.Store(), 0)
+			}
+			c.silences.Note(address, err, time.Since(start))
+			sortAgain := err == nil && !c.unsorted.isEmpty()
+			done <- struct{}{} // the mail is shown while slower questions go on
+			if sortAgain && c.senders.wait(ctx) {
+				err = c.fetch(ctx, relay, c.inbox.Store(), 0)
+			}
+			relays[i], errs[i] = relay, err
+			found[i] = finishNotices(err == nil)
+		})
+	}
+	for left := len(addresses); left > 0; {
+		left = awaitFetches(done, left)
+		if err == nil && ctx.Err() == nil {
+			c.withInbox(c.sortOutRepeats) // gather tries again, and warns
+			err = c.withInbox(show)
+		}
+	}
+	running.Wait()
+	if err == nil && c.fetchLeftParts(ctx, relays, errs) && ctx.Err() == nil {
+		c.withInbox(c.sortOutRepeats)
+		err = c.withInbox(show)
+	}
+	if errors.Join(errs...) != nil {
+		drained = time.Time{}
+	}
+	c.gatherer.gather(ctx, drained)
+	for i := range errs {
+		errs[i] = c.inbox.WithLooseParts(errs[i]) // gather may have removed some
+	}
+	adviser.losses.warn()
+	c.Notify.WarnEach(append(adviser.noticesOf(found...), adviser.savedForOld()...))
+	switch {
+	case err != nil || ctx.Err() != nil:
+		return cmp.Or(context.Cause(ctx), err)
+	case len(addresses) > 1:
+		return wallet.JoinErrors(addresses, errs, "read", c.hasFixedRelays())
+	case errs[0] != nil:
+		return fmt.Errorf("fetching from %s: %w", relayName(addresses[0]), errs[0])
+	}
+	return nil
+}
+
+// fetchLeftParts fetches again from each relay that has worked, and at which parts are left. Their letter may have come from
+// another relay, or have opened only when it was shown. It sets the errors of these relays, and reports whether there was one.
+func (c collector) fetchLeftParts(ctx context.Context, relays []*client.Client, errs []error) (hasFetched bool) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	for i, relay := range relays {
+		if errs[i] == nil && !c.keepsAll() && len(c.inbox.LeftIn(c.mailboxAt(relay)).Parts) > 0 {
+			hasFetched = true
+			running.Go(func() { errs[i] = c.fetch(ctx, relay, c.inbox.Store(), 0) })
+		}
+	}
+	return hasFetched
+}
+
+func (c collector) keepsAll() bool { return c.flags.Keep || c.flags.Archive }
+
+// sourceAt returns a name for the mailbox or the archive from which c fetches at a relay.
+func (c collector) sourceAt(relay *client.Client) string {
+	if c.flags.Archive {
+		return c.mailboxAt(relay) + " archive"
+	}
+	return c.mailboxAt(relay)
+}
+
+// collectOffline is the part of collect that needs no relay. The command fetch may have saved parts.
+func (c collector) collectOffline(ctx context.Context) { c.gatherer.gather(ctx, time.Time{}) }
+
+// warnOfEmptyArchive warns if the successful fetches of --archive have found nothing.
+func (c collector) warnOfEmptyArchive() {
+	if c.flags.Archive && c.cursors.isEmpty() {
+		c.Notify.Warn("the archive is empty: it has copies only of mail that arrives after \"holdmail policy archive\"")
+	}
+}
+
+// One fetch ends after maxAnswers, so that a relay cannot fill the disk. An answer that was cut at a limit below
+// usualAnswerBytes counts as that part of one.
+const (
+	maxAnswers       = 16
+	usualAnswerBytes = 64 << 20
+)
+
+// fetch saves the mail at one relay, and acknowledges what may be removed. A fetch that waits begins after the messages
+// that the last one has left there.
+func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox.Store, wait time.Duration) error {
+	mailbox := c.sourceAt(relay)
+	from := c.cursors.take(mailbox, wait > 0, time.Now())
+	s := c.newSorter(c.guarded(store), relay)
+	err := s.visit.run(ctx, mailbox, from.after, wait)
+	if err == nil || errors.Is(err, errNoRoom) {
+		c.cursors.put(mailbox, cursor{s.after, from.since})
+	}
+	if s.forWallet > 0 {
+		c.Notify.Tell("new messages that stay at the relay for your wallet: %d", s.forWallet)
+	}
+	if _, onDisk := errors.AsType[*fs.PathError](err); onDisk {
+		return fmt.Errorf("mail stays at the relay, because it cannot be saved: %w", err)
+	}
+	if transport.IsUntrusted(err) {
+		return fmt.Errorf("the relay is not trusted: %w", err)
+	}
+	if client.Temporary(err) && c.IsOwnOnion(relay.URL()) {
+		err = fmt.Errorf("the relay of this machine does not answer, either locally or at its onion address (%w)", err)
+	}
+	return wallet.ExplainFetch(err, "read")
+}
+
+// fetchAnswers calls the relay until an answer is complete.
+func (c collector) fetchAnswers(ctx context.Context, relay client.Client, s *sorter, wait time.Duration) error {
+	relay.Archive = c.flags.Archive
+	// The owner is warned if a wallet does not fetch its mail. The visit marks parts as read, without a second download.
+	relay.Peek = isOfWallet(c.owner) || !s.keepAll
+	for room := int64(maxAnswers * usualAnswerBytes); ; wait = 0 {
+		relay.After = s.after
+		removed := s.removed
+		p := pickup.Pickup{Relay: &relay, Owner: c.owner, Store: s, Wait: wait}
+		err := wallet.RunPickups(ctx, p)[0]
+		switch {
+		case errors.Is(err, client.ErrTooMany):
+			room -= usualAnswerBytes
+		case errors.Is(err, client.ErrLongAnswer):
+			room -= min(relay.MaxAnswer, usualAnswerBytes)
+		default:
+			return err
+		}
+		stuck := s.removed == removed && s.after == relay.After
+		if stuck || room <= 0 {
+			return unfinishedFetch(err, stuck || s.hasKept)
+		}
+	}
+}
+
+// unfinishedFetch explains the limit that has ended a fetch. lasting means that the next fetch would end there too. The
+// result is not ErrTooMany, which follow does not report.
+func unfinishedFetch(limit error, lasting bool) error {
+	switch {
+	case !lasting:
+		return cli.Temporary(fmt.Errorf("%v: read again for the rest", limit))
+	case errors.Is(limit, client.ErrLongAnswer):
+		return fmt.Errorf("%v: raise --max-answer", limit)
+	}
+	return fmt.Errorf("%v: remove some with your wallet or with \"holdmail remove\"", limit)
+}
+
+// sorter is the pickup.Store of one fetch. It saves all mail, and decides which of it stays at the relay.
+type sorter struct {
+	store   *inbox.Store
+	visit   *visit
+	keepAll bool
+
+	// These are set if the mailbox is a wallet's, from which only basic messages are removed.
+	unsorted *unsorted
+	opener   letter.Opener
+	senders  *asker
+
+	after     string // the relay's id of the last message that stays
+	hasKept   bool   // a message stays that the visit does not know
+	removed   int    // messages that may be acknowledged
+	forWallet int    // new messages that stay for the wallet
+}
+
+func (c collector) newSorter(store *inbox.Store, relay *client.Client) *sorter {
+	s := &sorter{store: store, keepAll: c.keepsAll(), unsorted: c.unsorted}
+	s.visit = &visit{collector: c, relay: relay, sorter: s}
+	store.TakesPart = s.visit.takes
+	if s.unsorted != nil {
+		s.opener, s.senders = c.opener(), c.senders.asker(maxMailDelay)
+		s.opener.Contacts, _ = c.flags.ReadBook() // the display warns of the error
+	}
+	return s
+}
+
+// begin prepares for a pass that begins after a cursor.
+func (s *sorter) begin(after string) {
+	s.store.Reset()
+	s.after, s.hasKept, s.removed = after, false, 0
+}
+
+// Save implements pickup.Store.
+func (s *sorter) Save(m client.Message) error {
+	if s.visit.isSkipped(m) {
+		return s.leave(m)
+	}
+	e, isNew, err := s.store.Add(m)
+	isPart := s.store.IsPart(e)
+	isListed := isPart && s.visit.list(e, m)
+	switch {
+	case err != nil:
+		return err
+	case isListed:
+	case s.keepAll || isPart || s.visit.holds(e, m.Envelope):
+		s.hasKept = true
+	case s.unsorted == nil || s.isBasic(e, m.Envelope, isNew):
+		s.removed++
+		return nil
+	default:
+		s.hasKept = true
+	}
+	return s.leave(m)
+}
+
+func (s *sorter) leave(m client.Message) error {
+	s.after = m.ID
+	return pickup.ErrLeave
+}
+
+// Sync implements pickup.Store.
+func (s *sorter) Sync() error { return s.store.Sync() }
+
+// isBasic reports whether an envelope is known to have a basic message, and counts the new ones that stay for the wallet.
+// It looks up senders only for new envelopes: others come again with each read, and their failed lookups would use up the
+// time of the new ones.
+func (s *sorter) isBasic(e inbox.Entry, envelope string, isNew bool) bool {
+	s.opener.Lookup = s.senders.lookups.known
+	if isNew {
+		s.opener.Lookup = s.senders.party
+	}
+	basic, err := s.opener.IsBasic(e, []byte(envelope))
+	isNew = s.unsorted.take(e) || isNew
+	switch {
+	case isNew && errors.Is(err, errRunning):
+		s.unsorted.add(e)
+	case isNew && !basic:
+		s.forWallet++
+	}
+	return basic
+}
+
+// unsorted has the new entries that a fetch has left at a wallet's relay because their lookups had not ended.
+type unsorted struct {
+	mu  sync.Mutex // guards ids
+	ids map[string]bool
+}
+
+func (u *unsorted) add(e inbox.Entry) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.ids[e.ID] = true
+}
+
+// take removes an entry, and reports whether it was there.
+func (u *unsorted) take(e inbox.Entry) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	found := u.ids[e.ID]
+	delete(u.ids, e.ID)
+	return found
+}
+
+// isEmpty reports whether no entry waits for its lookup. u may be nil.
+func (u *unsorted) isEmpty() bool {
+	if u == nil {
+		return true
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return len(u.ids) == 0
+}
+
+// isOfWallet reports whether another program has made an identity, and may need its mail. That is each identity with an
+// encryption key whose DID is not exactly what "identity new --relay" makes. The answer is thus the same for a copy of
+// the file and after a recovery.
+func isOfWallet(owner *identity.Identity) bool {
+	if owner.AgreementKey() == nil {
+		return false
+	}
+	party, err := owner.DID().Party()
+	if err != nil || len(party.Signing) != 1 {
+		return true
+	}
+	signing := ed25519.PublicKey(party.Signing[0].Key.Point)
+	return owner.DID() != did.PeerAddress(owner.AgreementKey().PublicKey(), signing, wallet.EndpointsIn(owner.DID())...)
+}
+
+// cursorLifetime is how long fetches begin at a cursor, before one reads the whole mailbox again. A relay that was restored
+// from a backup may file new mail before that cursor.
+const cursorLifetime = time.Hour
+
+// cursor is where the next fetch from a mailbox begins.
+type cursor struct {
+	after string    // the id of a message, or "" for the start
+	since time.Time // when the last fetch from the start began
+}
+
+// cursors has a cursor for each mailbox. A nil one remembers nothing.
+type cursors struct {
+	mu        sync.Mutex // guards all below
+	ofMailbox map[string]cursor
+	expired   time.Time // cursors from before this time are not used
+}
+
+// take returns the cursor of a mailbox if resume is set, and else its start. It forgets the cursor, so the fetch after a
+// failure begins at the start.
+func (p *cursors) take(mailbox string, resume bool, now time.Time) cursor {
+	start := cursor{since: now}
+	if p == nil {
+		return start
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	last, ok := p.ofMailbox[mailbox]
+	delete(p.ofMailbox, mailbox)
+	if !ok || !resume || now.Sub(last.since) > cursorLifetime || last.since.Before(p.expired) {
+		return start
+	}
+	return last
+}
+
+// put remembers a cursor, unless it is the start.
+func (p *cursors) put(mailbox string, next cursor) {
+	if p == nil || next.after == "" {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.ofMailbox == nil {
+		p.ofMailbox = map[string]cursor{}
+	}
+	p.ofMailbox[mailbox] = next
+}
+
+// expire makes the next fetches begin at the start, because a message that has stayed there may now be one to remove.
+func (p *cursors) expire(now time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.expired = now
+}
+
+// isEmpty reports whether no fetch has left a message at a relay.
+func (p *cursors) isEmpty() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.ofMailbox) == 0
+}

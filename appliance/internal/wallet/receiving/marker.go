@@ -1,0 +1,211 @@
+package receiving
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
+	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
+)
+
+// marker records what follows from a letter that its owner sees: whether it needs another try, whether it is from a former
+// address, and what it announces. It shows no letter.
+type marker struct {
+	flags  FetchFlags
+	inbox  inbox.Inbox
+	opener letter.Opener
+	book   paths.Cache[contacts.Book]
+
+	rotations             *rotations
+	announcements         sent.Announcements
+	lastHeard             did.ID // The announcements know that this sender has written.
+	warnedOfAnnouncements bool   // The user was told that the announcements cannot be changed.
+
+	failed        []failure // the letters that have not opened since the last warning
+	staysNew      string    // the id of the entry that was last opened, if only staying new keeps it from a deletion by age
+	contactsStale bool      // the contacts may have changed
+	unsaved       error     // the first error of saving a part of a message
+}
+
+// newMarker returns a marker that the caller must close.
+func newMarker(ctx context.Context, a account, parties finder) *marker {
+	f := a.flags
+	m := &marker{flags: f, inbox: a.inbox, opener: a.opener(), rotations: newRotations(ctx, f, parties)}
+	m.announcements = sent.AnnouncementsOf(a.owner.DID(), string(a.inbox))
+	var err error
+	if m.opener.Contacts, err = f.ReadBook(); err != nil {
+		f.Notify.Warn("%s: %v", missingText(m.opener.Contacts), err)
+	}
+	return m
+}
+
+// close tells of the remaining announcements, once their lookups have ended.
+func (m *marker) close(ctx context.Context) {
+	defer m.rotations.close()
+	for m.rotations.tell(m.opener.Contacts); m.rotations.wait(ctx); {
+		m.rotations.tell(m.opener.Contacts)
+	}
+}
+
+// marking is a letter between begin and end, as its owner is to see it.
+type marking struct {
+	letter.Letter
+	entry       inbox.Entry
+	formerOwner string // the contact that had left the sender's DID when the letter was first read, or ""
+	unmarks     bool   // the entry has the mark inbox.Retry, and needs no further try
+}
+
+// begin saves the marks that an entry needs before it is shown.
+func (m *marker) begin(e inbox.Entry, l letter.Letter) marking {
+	k := marking{Letter: l, entry: e}
+	switch {
+	case isTemporary(l.Cause):
+		m.mark(e, l)
+	case !errors.Is(l.Cause, letter.ErrNotLookedUp) && m.inbox.Has(e, inbox.Retry):
+		k.New, k.unmarks = l.New || l.Cause == nil, true
+	}
+	m.noteError(e, k.Letter)
+	if c, afterChange := m.formerOwner(e, k.Letter); afterChange {
+		k.formerOwner = c.Name
+	}
+	k.AfterChange = k.formerOwner != "" && l.Former != ""
+	return k
+}
+
+// end records that a letter was shown.
+func (m *marker) end(k marking) {
+	if k.formerOwner != "" {
+		m.flags.Notify.Warn("message %d is from a former address of %s, and was first read after you changed that contact: somebody else may have its key", k.Number, k.formerOwner)
+	}
+	m.learn(k.Letter, k.formerOwner != "")
+	if !k.unmarks {
+		return
+	}
+	if err := m.inbox.Unmark(k.entry, inbox.Retry); err != nil {
+		m.unsaved = cmp.Or(m.unsaved, fmt.Errorf("message %d may be printed again: %w", k.Number, err))
+	}
+}
+
+// missingText says what is missing from a book that was read with an error.
+func missingText(b contacts.Book) string {
+	if len(b.List) > 0 {
+		return "former addresses of contacts may not be recognized"
+	}
+	return "senders are shown without their names"
+}
+
+// remindOfMove warns of a contact's open announcement, unless this read has a notice of it.
+func (m *marker) remindOfMove(c contacts.Contact) {
+	if m.rotations.counts[topic{c.Name, announced}] == 0 {
+		m.flags.RemindOfMove(c, m.flags.Notify)
+	}
+}
+
+// mark has a later read try a letter again.
+func (m *marker) mark(e inbox.Entry, l letter.Letter) {
+	if !e.IsNew() && errors.Is(l.Cause, errPostponed) {
+		return // nothing was learned that could change the earlier result
+	}
+	sender := did.ID(l.Claimed)
+	if err := m.inbox.MarkUnopened(e, sender); err != nil {
+		m.flags.Notify.Warn("message %d is not tried again, because that cannot be saved: %v; %s", e.Number, err, tryByHand(e.Number, sender))
+		return
+	}
+	m.failed = append(m.failed, failure{inbox.Unopened{Entry: e, Sender: sender, Since: time.Now()}, l.Cause})
+}
+
+// noteError sets or removes the mark inbox.Failed of an entry. After a failure, read NUMBER still saves the attachments.
+func (m *marker) noteError(e inbox.Entry, l letter.Letter) {
+	switch {
+	case l.Error == "" && !e.IsNew():
+		m.inbox.Unmark(e, inbox.Failed)
+	case l.Error != "" && (e.IsNew() || m.inbox.Has(e, inbox.Retry)):
+		m.inbox.Mark(e, inbox.Failed)
+	}
+}
+
+// openerWith returns the opener with the present contacts, and with an asker for its lookups.
+func (m *marker) openerWith(senders *asker) *letter.Opener {
+	if m.contactsStale {
+		m.reloadContacts()
+	}
+	m.opener.Lookup = senders.party
+	return &m.opener
+}
+
+// reloadContacts keeps the contacts that it has if their file cannot be read.
+func (m *marker) reloadContacts() {
+	if book, err := m.book.Get(m.flags.ReadBook, m.bookFiles()...); err == nil || len(book.List) > 0 {
+		m.opener.Contacts = book
+	}
+	m.contactsStale = false
+}
+
+func (m *marker) bookFiles() []string {
+	file, _ := m.flags.ContactsFile() // ReadBook has the same error
+	return contacts.BookFiles(file)
+}
+
+// noteUnsaved keeps an error of opening an entry, which may be nil, for the end of the command.
+func (m *marker) noteUnsaved(e inbox.Entry, err error) {
+	m.staysNew = ""
+	if e.IsNew() && errors.Is(err, letter.ErrUnmarked) {
+		m.staysNew = e.ID
+		m.flags.Notify.Warn("a message stays new: %v", err)
+		m.unsaved = cmp.Or(m.unsaved, errors.New("a message is not shown, because its files cannot be saved"))
+	} else if err != nil {
+		m.unsaved = cmp.Or(m.unsaved, fmt.Errorf("part of message %d was not saved; run \"holdmail read %[1]d\" to retry: %w", e.Number, err))
+	}
+}
+
+// learn takes from a letter what it says about its sender, whether or not it is printed.
+func (m *marker) learn(l letter.Letter, afterChange bool) {
+	m.rotations.check(m.opener.Contacts, l, afterChange)
+	if !l.Proved || l.From == m.lastHeard {
+		return
+	}
+	m.lastHeard = l.From
+	ids := []did.ID{l.From}
+	if c, ok := m.opener.Contacts.Of(l.From); ok { // The contact may have been told at a former address.
+		ids = append(ids, m.opener.Contacts.FormerOf(c)...)
+	}
+	for _, id := range ids {
+		if err := m.announcements.Heard(id); err != nil && !m.warnedOfAnnouncements {
+			m.warnedOfAnnouncements = true
+			m.flags.Notify.Warn("your messages go on announcing your address to a contact who has answered, because the record of that answer cannot be saved: %v", err)
+		}
+	}
+}
+
+// formerOwner returns the contact that had the DID of a letter's proved sender, if the letter was first read after the
+// contact's change. It marks a new letter, so that later reads tell it from the earlier ones. A letter that lacks the key
+// of its sender gets the mark too, because it is no longer new when it opens.
+func (m *marker) formerOwner(e inbox.Entry, l letter.Letter) (contacts.Contact, bool) {
+	sender := l.From
+	if l.Error != "" {
+		sender = did.ID(l.Claimed)
+	}
+	c, ok := m.opener.Contacts.ByFormer(sender)
+	if !ok || !l.New {
+		return c, ok && l.Proved && m.inbox.Has(e, inbox.Former)
+	}
+	if err := m.inbox.Mark(e, inbox.Former); err != nil {
+		m.flags.Notify.Warn("a later read cannot tell that message %d was first read after the change of %s: %v", e.Number, c.Name, err)
+	}
+	return c, l.Proved
+}
+
+// withUnsaved returns the error of a read. An attachment that cannot be saved decides its exit code, whatever a relay does.
+func (m *marker) withUnsaved(err error) error {
+	if err != nil && m.unsaved != nil {
+		return fmt.Errorf("%v; %w", err, m.unsaved)
+	}
+	return cmp.Or(err, m.unsaved)
+}

@@ -1,0 +1,302 @@
+package receiving
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
+	"github.com/holdmail/holdmail/appliance/internal/wallet"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+)
+
+// Anybody can send parts, and never send their letter.
+const (
+	looseLifetime = 7 * 24 * time.Hour
+	maxLooseFiles = 16_384
+	// Between these sizes, loose parts may take as much as stays free on their disk.
+	minLooseRoom = 1 << 30
+	maxLooseRoom = 8 << 30
+)
+
+// gatherer brings loose parts to their letters, and removes those that stay without one. It is safe for concurrent use.
+type gatherer struct {
+	account
+
+	refusals sync.Map // maps the URL of each relay to the time at which it has last refused mail for lack of room
+
+	mu        sync.Mutex // guards the rest, for the length of a call of gather or review
+	files     paths.Watch
+	linkless  map[string]bool // the ids of the entries that link to no part
+	hasTold   bool            // the user was told of loose parts, and there have been some ever since
+	dropped   time.Time       // when review has last dropped parts, or zero
+	hasWarned bool            // the user was warned of the present failure
+}
+
+// gather lets the letters claim the loose parts. Unless the read is offline, it then removes the parts that have waited too
+// long, and reports the rest. drained is a time at which all relays had no further mail, or zero. A
+// failure is only a warning.
+func (g *gatherer) gather(ctx context.Context, drained time.Time) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.flags.Archive || g.flags.Keep || g.hasFixedRelays() { // the letter may be where this read does not take it from
+		drained = time.Time{}
+	}
+	err := g.withInbox(func() error { return g.sortLoose(ctx, drained) })
+	if err != nil && !g.hasWarned && ctx.Err() == nil && !errors.Is(err, errReplaced) {
+		g.Notify.Warn("the parts of files in %s stay as they are: %v", g.inbox.PartsFolder(), err)
+	}
+	if g.hasWarned = err != nil; g.hasWarned {
+		g.files.Reset()
+	}
+}
+
+func (g *gatherer) sortLoose(ctx context.Context, drained time.Time) error {
+	if err := g.sortOutRepeats(); err != nil {
+		return err
+	}
+	loose, err := g.inbox.Loose()
+	if len(loose) > 0 && g.files.Changed(g.inbox.Folders()...) {
+		loose, err = g.offer(ctx, loose, g.inbox.Incomplete, nil)
+	}
+	if err != nil || g.flags.Offline {
+		return err
+	}
+	if countOld(loose, drained, g.roomFor(loose)) > 0 {
+		if loose, err = g.offer(ctx, loose, g.inbox.Seen, nil); err != nil {
+			return err
+		}
+	}
+	old := countOld(loose, drained, g.roomFor(loose))
+	_, err = g.removeOld(loose[:old])
+	g.tellOfLoose(g.inbox.Awaited(loose[old:]))
+	return err
+}
+
+// review is like gather during a fetch. Above the bound, or if the disk is full, it removes the parts that are a week old,
+// and then those that are atRelay. It reports whether it has removed any. For each part in lacking, it enters the letter
+// that lacks it. A later gather warns of failures.
+func (g *gatherer) review(ctx context.Context, atRelay map[string]bool, lacking map[string]string, isFull bool) (hasFreed bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.withInbox(func() error {
+		loose, err := g.inbox.Loose()
+		if err != nil {
+			return err
+		}
+		if len(lacking) > 0 || g.files.Changed(g.inbox.Folders()...) {
+			loose, err = g.offer(ctx, loose, g.inbox.Incomplete, lacking)
+		}
+		if err != nil {
+			g.files.Reset()
+		}
+		hasFreed = g.makeRoom(ctx, loose, atRelay, isFull)
+		return nil
+	})
+	return hasFreed
+}
+
+func (g *gatherer) makeRoom(ctx context.Context, loose inbox.LooseParts, atRelay map[string]bool, isFull bool) (hasFreed bool) {
+	room := g.roomFor(loose)
+	if isFull {
+		room = 0
+	}
+	var removed inbox.LooseParts
+	if countOld(loose, time.Time{}, room) > 0 {
+		var err error
+		if loose, err = g.offer(ctx, loose, g.inbox.Seen, nil); err == nil {
+			old := countOld(loose, time.Time{}, room)
+			removed, _ = g.removeOld(loose[:old])
+			loose = loose[old:]
+		}
+	}
+	dropped, _ := g.inbox.Drop(surplus(loose, atRelay, room))
+	if len(dropped) == 0 {
+		return len(removed) > 0
+	}
+	if g.dropped.IsZero() {
+		g.Notify.Tell("%s has no room for more parts of files, so they wait at the relay for their message", g.inbox.PartsFolder())
+	}
+	g.dropped = time.Now()
+	return true
+}
+
+// admit returns the ids of as many parts as the bound and the disk have room for. It returns none for an hour after parts were
+// dropped, because a disk may have less room than it says.
+func (g *gatherer) admit(parts []inbox.LeftPart) map[string]bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if len(parts) == 0 || time.Since(g.dropped) < time.Hour {
+		return nil
+	}
+	loose, _ := g.inbox.Loose() // gather warns of the error
+	files, bytes := len(loose), loose.Bytes()
+	room := g.roomFor(loose)
+	if free, isLimited, _ := boltfile.FreeAt(string(g.inbox)); isLimited {
+		room = min(room, bytes+free/2)
+	}
+	ids := map[string]bool{}
+	for _, p := range parts {
+		if files, bytes = files+1, bytes+p.Bytes; !exceeds(files, bytes, room) {
+			ids[p.ID] = true
+		}
+	}
+	return ids
+}
+
+func (g *gatherer) noteRefusal(relay *client.Client, last time.Time) {
+	g.refusals.Store(relay.URL(), last)
+}
+
+// lastRefusal returns the time of noteRefusal, or zero.
+func (g *gatherer) lastRefusal(relay *client.Client) time.Time {
+	noted, _ := g.refusals.Load(relay.URL())
+	last, _ := noted.(time.Time)
+	return last
+}
+
+// offer lets the new letters claim, and then the earlier ones that seen returns. It returns the parts that stay loose, also
+// with an error. lacking is the argument of review, or nil.
+func (g *gatherer) offer(ctx context.Context, loose inbox.LooseParts, seen func() ([]inbox.Entry, error), lacking map[string]string) (inbox.LooseParts, error) {
+	opener := g.offlineOpener()
+	opener.Lacks = func(letter inbox.Entry, part string) {
+		if _, isAsked := lacking[part]; isAsked {
+			lacking[part] = letter.ID
+		}
+	}
+	err := g.claimAll(ctx, opener, seen)
+	return slices.DeleteFunc(loose, func(p inbox.LoosePart) bool { return !g.inbox.IsLoose(p.ID) }), err
+}
+
+func (a account) offlineOpener() *letter.Opener {
+	book, _ := a.flags.ReadBook() // the display warns of the error
+	return wallet.OfflineOpener(a.owner, a.inbox, book)
+}
+
+// sortOutRepeats must run between a fetch and the showing of its mail, and as late as it can: another relay may have the originals.
+func (a account) sortOutRepeats() error {
+	if !a.inbox.HasRepeats() {
+		return nil
+	}
+	return a.offlineOpener().SortOutRepeats()
+}
+
+func (g *gatherer) claimAll(ctx context.Context, opener *letter.Opener, seen func() ([]inbox.Entry, error)) error {
+	fresh, err := g.inbox.NewExcept(g.linkless)
+	if err := cmp.Or(err, g.claim(ctx, opener, fresh)); err != nil {
+		return err
+	}
+	earlier, err := seen() // a letter that has moved meanwhile is in this list
+	if err := cmp.Or(err, g.claim(ctx, opener, earlier)); err != nil {
+		return err
+	}
+	if len(earlier) > 0 {
+		g.inbox.NoteSearched(earlier[len(earlier)-1].Number)
+	}
+	return nil
+}
+
+// claim lets each of the letters claim, unless it is known to have no parts.
+func (g *gatherer) claim(ctx context.Context, opener *letter.Opener, entries []inbox.Entry) (err error) {
+	if g.linkless == nil {
+		g.linkless = map[string]bool{}
+	}
+	for _, e := range entries {
+		if !g.linkless[e.ID] {
+			g.linkless[e.ID], err = opener.Claim(e)
+		}
+		if err := cmp.Or(err, context.Cause(ctx)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// roomFor returns how many bytes of the loose parts may stay.
+func (g *gatherer) roomFor(loose inbox.LooseParts) int64 {
+	var free int64
+	if loose.Bytes() > minLooseRoom {
+		free, _, _ = boltfile.FreeAt(g.inbox.PartsFolder()) // a disk that does not tell counts as full
+	}
+	return looseRoom(loose.Bytes(), free)
+}
+
+// looseRoom returns the size at which loose parts take as much as stays free. Each part that goes makes the disk freer.
+func looseRoom(taken, free int64) int64 { return min(max(taken/2+free/2, minLooseRoom), maxLooseRoom) }
+
+// exceeds reports whether so many parts of this size exceed their bound.
+func exceeds(files int, bytes, room int64) bool { return bytes > room || files > maxLooseFiles }
+
+// countOld returns how many of the oldest parts go for their age. Those that were a week old at drained go, and as many
+// others of that age as the bound requires.
+func countOld(loose inbox.LooseParts, drained time.Time, room int64) (old int) {
+	for bytes := loose.Bytes(); old < len(loose); old++ {
+		end := drained
+		if exceeds(len(loose)-old, bytes, room) {
+			end = time.Now()
+		}
+		if end.Sub(loose[old].Saved) <= looseLifetime {
+			break
+		}
+		bytes -= loose[old].Bytes
+	}
+	return old
+}
+
+// surplus returns the newest parts that are atRelay, as many as the bound requires.
+func surplus(loose inbox.LooseParts, atRelay map[string]bool, room int64) (parts inbox.LooseParts) {
+	bytes := loose.Bytes()
+	for _, p := range slices.Backward(loose) {
+		if atRelay[p.ID] && exceeds(len(loose)-len(parts), bytes, room) {
+			parts, bytes = append(parts, p), bytes-p.Bytes
+		}
+	}
+	return parts
+}
+
+func (g *gatherer) removeOld(parts inbox.LooseParts) (removed inbox.LooseParts, err error) {
+	removed, err = g.inbox.RemoveLoose(parts)
+	if awaited := g.inbox.Awaited(removed); len(awaited) > 0 {
+		g.Notify.Warn("removed %s of parts of files from %s, because their message has not come in a week", awaited.Size(), g.inbox.PartsFolder())
+	}
+	return removed, err
+}
+
+// tellOfLoose says how much waits, if that is more than the user knows. A command says it only once during an upload.
+func (g *gatherer) tellOfLoose(loose inbox.LooseParts) {
+	bytes, reported := loose.Bytes(), g.inbox.ReportedBytes()
+	g.hasTold = g.hasTold && len(loose) > 0
+	if bytes == reported || (bytes > reported && g.hasTold) {
+		return
+	}
+	if bytes > reported {
+		g.hasTold = true
+		g.Notify.Tell("%s, and are kept for a week", g.inbox.Describe(loose))
+	}
+	g.inbox.KeepReportedBytes(bytes)
+}
+
+// drains has the time at which the last complete fetch from each relay has begun. It is safe for concurrent use.
+type drains struct {
+	mu    sync.Mutex // guards times
+	times []time.Time
+}
+
+func (d *drains) note(relay int, began time.Time) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.times[relay] = began
+}
+
+// oldest returns the argument of gather.
+func (d *drains) oldest() time.Time {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.MinFunc(d.times, time.Time.Compare)
+}

@@ -1,0 +1,174 @@
+package receiving
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
+	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
+	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
+	"github.com/holdmail/holdmail/appliance/internal/wallet"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
+)
+
+// partner is the other side of a conversation.
+type partner struct {
+	contacts.Contact          // The name is "" for a DID that is no contact.
+	dids             []did.ID // The DIDs are the present one and the former ones.
+	canonical        []did.ID
+}
+
+func partnerOf(book contacts.Book, c contacts.Contact) partner {
+	p := partner{Contact: c}
+	p.dids = append(book.FormerOf(c), c.DID)
+	for _, id := range p.dids {
+		p.canonical = append(p.canonical, id.Canonical())
+	}
+	return p
+}
+
+// findPartner returns the partner that a name or a DID stands for.
+func (r Reading) findPartner(name string) (partner, error) {
+	book, err := r.ReadBook()
+	if contacts.IsDID(name) {
+		id, err := cli.ParseDID(name)
+		c, ok := book.Of(id)
+		if !ok {
+			c.DID = id
+		}
+		return partnerOf(book, c), err
+	}
+	c, ok := book.Named(name)
+	switch {
+	case ok:
+		return partnerOf(book, c), nil // The display warns of former DIDs that cannot be read.
+	case err != nil && len(book.List) == 0:
+		return partner{}, err
+	}
+	return partner{}, fmt.Errorf("%s is neither a contact, a DID nor a number: \"holdmail contact list\" prints the names", displayname.Quote(name))
+}
+
+// String names the partner in a sentence.
+func (p partner) String() string { return cmp.Or(p.Name, terminal.Line(string(p.DID))) }
+
+func (p partner) has(id did.ID) bool { return id != "" && slices.Contains(p.canonical, id.Canonical()) }
+
+// wrote reports whether a letter is proved to be from the partner.
+func (p partner) wrote(l letter.Letter) bool { return l.Proved && p.has(l.From) }
+
+// mayHaveWritten reports whether an entry is worth opening, because its header names the partner or no sender.
+func (p partner) mayHaveWritten(o *letter.Opener, e inbox.Entry) bool {
+	named, _ := o.NamedSender(e) // A file that cannot be read gives the same error when it is opened.
+	return named == "" || p.has(named)
+}
+
+// earlierParts returns a notice for each identity that was set aside and has a part of the conversation.
+func (p partner) earlierParts(a account, book contacts.Book, name string) (notices []string) {
+	word := terminal.ShellWord(name)
+	if contacts.IsDID(name) {
+		word = terminal.ShellWord(string(p.DID))
+	}
+	for _, old := range a.oldIdentities() {
+		for _, mail := range old.Folders(a.flags.Mail) {
+			if old.AgreementKey() == nil || !p.hasPart(old, mail, book) {
+				continue
+			}
+			flags := old.Flags(a.flags.Socks)
+			if mail != wallet.MailOf(old.File) {
+				flags += flag("mail", mail)
+			}
+			notices = append(notices, fmt.Sprintf("an old address of yours has an earlier part of this conversation; to see it, run: holdmail read %s --offline%s%s",
+				word, flags, flag("contacts", a.flags.Contacts)))
+		}
+	}
+	return notices
+}
+
+// hasPart reports whether an old identity has a letter to or from the partner in a folder. It uses no network.
+func (p partner) hasPart(old wallet.OldIdentity, mail string, book contacts.Book) bool {
+	inbox.Inbox(mail).Prune()
+	if copies, _ := sent.In(mail).List(old.DID(), p.dids...); len(copies) > 0 {
+		return true
+	}
+	o := wallet.OfflineOpener(old.Identity, inbox.Inbox(mail), book)
+	seen, _ := o.Inbox.Seen() // A folder that cannot be read has nothing to show.
+	fresh, _ := o.Inbox.NewExcept(nil)
+	return slices.ContainsFunc(append(seen, fresh...), func(e inbox.Entry) bool {
+		if !p.mayHaveWritten(o, e) {
+			return false
+		}
+		l := o.Skim(e)
+		return p.wrote(l) || l.Error != "" && p.has(did.ID(l.Claimed))
+	})
+}
+
+func noLookup(did.ID) (did.Party, error) { return did.Party{}, letter.ErrNotLookedUp }
+
+// ownLetter is a copy that is opened when it is first needed.
+type ownLetter struct {
+	sent.Entry
+	opened *letter.Copy
+}
+
+// precedes reports whether the copy is printed before a received letter. A letter follows the one that it answers,
+// because the clock of the relay may differ from the clock of this computer.
+func (own *ownLetter) precedes(l letter.Letter, secrets []didcrypt.Secret) bool {
+	switch c := own.open(secrets); {
+	case l.Thread != "" && l.Thread == c.ID:
+		return true
+	case c.Thread != "" && c.Thread == l.ID:
+		return false
+	}
+	return !own.Written.After(l.Arrived.Add(time.Millisecond)) // A relay counts milliseconds.
+}
+
+// open returns the copy. One that does not open has its time, its state and an error.
+func (own *ownLetter) open(secrets []didcrypt.Secret) letter.Copy {
+	if own.opened != nil {
+		return *own.opened
+	}
+	c := letter.Copy{Direction: letter.Sent, To: own.To, Entry: own.Name, Created: own.Written.UTC().Truncate(time.Millisecond), Path: own.Path,
+		State: string(own.State), Reason: own.Reason, Remark: remarkOn(own.State)}
+	if own.Upload != nil {
+		c.Uploaded, c.UploadBytes = own.Upload.Uploaded(), own.Upload.Bytes
+	}
+	kept, err := own.Open(secrets)
+	if err != nil {
+		c.Error = err.Error()
+	} else {
+		c.ID, c.Thread, c.Text, c.Cut = kept.ID, kept.Thread, &kept.Text, kept.Cut
+	}
+	for _, f := range kept.Files {
+		c.Attachments = append(c.Attachments, letter.Attachment{Name: f.Name, MediaType: f.MediaType, Bytes: int64(f.Bytes)})
+	}
+	own.opened = &c
+	return c
+}
+
+// remarkOn explains a state. It returns "" for a letter that was delivered.
+func remarkOn(state sent.State) string {
+	switch state {
+	case sent.Sent:
+		return ""
+	case sent.Sending:
+		return "not delivered yet; a command is at work on it"
+	case sent.Waiting:
+		return "not delivered yet; the outbox tries it again"
+	case sent.Expired:
+		return "not delivered for seven days; it gets one more try"
+	case sent.Interrupted:
+		return "it may not have arrived; repeat its command to send it"
+	case sent.GivenUp, sent.Cancelled:
+		return "not delivered, unless only the relay's answer was lost"
+	case sent.Refused, sent.NotSent:
+		return "not delivered"
+	}
+	return "it has left the outbox, and may not have arrived"
+}

@@ -1,0 +1,181 @@
+// Package sendcmd has the commands send, reply and outbox.
+//
+// It reads their arguments and standard input, and leaves the rules to package sending.
+package sendcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"runtime/debug"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
+	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
+	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
+	"github.com/holdmail/holdmail/appliance/internal/wallet"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/sending"
+)
+
+// Send encrypts a message and sends it.
+type Send struct {
+	To   string  `arg:"" help:"The name of a contact, or the recipient's address (DID). Add @ and a name, as in ben@work, to write to that persona. The persona is not encrypted, and relays other than holdmail may ignore or refuse it."`
+	Text *string `arg:"" optional:"" help:"The text, in quotes. Without it, the text is read from standard input. Put -- before a text that begins with a hyphen."`
+	MessageFlags
+}
+
+// Help is shown below the summary of the command.
+func (Send) Help() string {
+	return `For example, once "holdmail contact add" has saved the address of ben:
+
+    holdmail send ben "Lunch at noon?"
+    holdmail send ben "Here is the menu" --attach menu.pdf
+    holdmail send ben < notes.txt
+
+"sent" means that the recipient's relay has the message, not that the recipient has read it.`
+}
+
+// MessageFlags are the flags of send and reply.
+type MessageFlags struct {
+	Attach []string `sep:"none" placeholder:"FILE" help:"File to send with the text. Repeat the flag for several."`
+	sending.LetterFlags
+}
+
+func (f MessageFlags) writer() sending.Writer { return sending.Writer{LetterFlags: f.LetterFlags} }
+
+// Run prints one line once the recipient's relay has the message. It also tries the letters in the outbox again.
+func (s Send) Run(ctx context.Context) error {
+	s.Notify = notice.Print
+	to, persona, err := s.recipient()
+	if err != nil {
+		wallet.WarnOfSudo(s.Identity)
+		return err
+	}
+	s.Persona = persona
+	if err := s.checkText(to); err != nil {
+		return err
+	}
+	return s.write(ctx, to, "")
+}
+
+// write reads the text and the files, and sends them in a thread, which may be "".
+func (s Send) write(ctx context.Context, to contacts.Contact, thread string) error {
+	debug.SetGCPercent(wallet.FrugalGC)
+	ctx = cli.ShowTransfers(ctx)
+	defer s.warnOfUnreadInput(os.Stdin) // a program that writes to the pipe has time to start meanwhile
+	return s.writer().Send(ctx, to, func() (sending.Draft, error) {
+		d, err := readDraft(ctx, s.Text, s.Attach)
+		d.Thread = thread
+		if err == nil && s.Anonymous {
+			err = d.RemovePositions(s.Notify)
+		}
+		return d, err
+	})
+}
+
+// Reply answers a message.
+type Reply struct {
+	Number wallet.Number `arg:"" help:"The number that \"holdmail read\" has printed with the message."`
+	Text   *string       `arg:"" optional:"" help:"The text, in quotes. Without it, the text is read from standard input. Put -- before a text that begins with a hyphen."`
+	MessageFlags
+}
+
+// Run is Send.Run for the proved sender of the message, in its thread.
+func (r Reply) Run(ctx context.Context) error {
+	r.Notify = notice.Print
+	l, err := r.ProvedLetter(r.Number)
+	if err != nil {
+		return err
+	}
+	to, err := r.writer().SenderOf(l)
+	if err != nil {
+		return err
+	}
+	thread := r.writer().BeginReply(l, to)
+	s := Send{Text: r.Text, MessageFlags: r.MessageFlags}
+	if r.Text != nil && *r.Text != "-" && s.isFile(*r.Text) {
+		s.warnOfFile(*r.Text)
+	}
+	return s.write(ctx, to, thread)
+}
+
+// recipient returns the contact and any persona that To names. For a DID the contact may have no name.
+func (s Send) recipient() (contacts.Contact, string, error) {
+	to, persona, err := s.writer().RecipientWithPersona(s.To)
+	if unknown, ok := errors.AsType[*sending.UnknownError](err); ok {
+		unknown.Advice = cmp.Or(s.argumentAdvice(), unknown.Advice)
+	}
+	return to, persona, err
+}
+
+// argumentAdvice says what to do about an unknown recipient that looks like a slip in the arguments, or returns "".
+func (s Send) argumentAdvice() string {
+	list, _ := s.ReadContacts() // Writer.Recipient has read them
+	if whole, ok := s.splitName(list); ok {
+		return "put a name with spaces in quotes, as in holdmail send " + terminal.ShellWord(whole.Name)
+	}
+	if len(s.Attach) > 0 && s.isFile(s.To) {
+		return "to send it as a file, write " + s.attachAlso(s.To)
+	}
+	return ""
+}
+
+// checkText warns if the argument that is the text looks as if it was meant as something else. It returns an error if the
+// message may be meant for another recipient.
+func (s Send) checkText(to contacts.Contact) error {
+	if s.Text == nil || *s.Text == "-" {
+		return nil
+	}
+	text := *s.Text
+	list, _ := s.ReadContacts() // Send.recipient has reported the error
+	whole, isSplit := s.splitName(list)
+	other, isContact := list.Named(text)
+	switch {
+	case isSplit && whole.DID.Canonical() != to.DID.Canonical():
+		return fmt.Errorf("nothing was sent, because %s is a contact too: to write to that one, put the name in quotes: holdmail send %s; "+
+			"to send the text %s to %s, give it on standard input", whole.Name, terminal.ShellWord(whole.Name), displayname.Quote(text), to.Name)
+	case s.isFile(text):
+		s.warnOfFile(text)
+	case isContact && other.DID.Canonical() != to.DID.Canonical():
+		cli.Warn("%s is a contact, but is taken as the text: %s", displayname.Quote(text), sending.OneRecipient)
+	case isWholeDID(text):
+		cli.Warn("%s is a DID, but is taken as the text: %s", displayname.Quote(text), sending.OneRecipient)
+	}
+	return nil
+}
+
+func (s Send) warnOfFile(text string) {
+	cli.Warn("%s is the name of a file, but is taken as the text; to send the file, write %s", displayname.Quote(text), s.attachAlso(text))
+}
+
+func isWholeDID(text string) bool {
+	_, _, err := contacts.ParseDID(text)
+	return err == nil
+}
+
+// splitName returns the contact whose name the recipient and the text form together.
+func (s Send) splitName(list contacts.List) (contacts.Contact, bool) {
+	if s.Text == nil || strings.TrimSpace(*s.Text) == "" {
+		return contacts.Contact{}, false
+	}
+	return list.Named(s.To + " " + *s.Text)
+}
+
+// isFile reports whether an argument names a file. A folder counts only beside --attach, where a pattern may have matched it.
+func (s Send) isFile(argument string) bool {
+	stat, err := os.Stat(argument)
+	return err == nil && (!stat.IsDir() || len(s.Attach) > 0 && strings.Trim(argument, "./") != "")
+}
+
+// attachAlso returns the flags that attach one more file.
+func (s Send) attachAlso(file string) string {
+	var flags strings.Builder
+	for _, attached := range s.Attach {
+		flags.WriteString("--attach " + terminal.ShellWord(attached) + " ")
+	}
+	return flags.String() + "--attach " + terminal.ShellWord(file)
+}

@@ -1,0 +1,240 @@
+package sending
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
+)
+
+// Sizes of the text and the files of a message together, in bytes.
+const (
+	// MaxWholeBytes is the limit for one envelope, which must fit into the memory of a small board several times. A larger
+	// draft goes in parts, and its files are never in memory.
+	MaxWholeBytes = 16 << 20
+	// MaxDraftBytes is the limit for parts. A reader takes 1,000 links for a file.
+	MaxDraftBytes = 500e6
+)
+
+// partBytes is how much of a file a part has. Its envelope passes a proxy that takes 1 MiB.
+const partBytes = 512 << 10
+
+// ErrDraftSize is the error for more than MaxWholeBytes that cannot go in parts.
+var ErrDraftSize = errors.New("the message is too large: its text and what comes from pipes are limited to 16 MiB; save that as a file, and attach the file")
+
+// Draft is a message that is not encrypted yet.
+type Draft struct {
+	Text   string
+	Thread string // it may be ""
+
+	files     []file
+	id        string
+	written   time.Time // zero means now
+	fromPrior string    // optional; not part of the digest that detects a repeat
+	earlier   []byte    // a whole envelope of the draft that may have arrived, or nil
+	salt      string    // random with --again, so that the digest matches no earlier letter
+}
+
+// file is an attachment of a draft.
+type file struct {
+	name    string
+	size    int64
+	open    func() (io.ReadCloser, error) // nil if the content is in memory
+	content []byte
+
+	// These are set once the file has been read.
+	mediaType string
+	sum       []byte
+}
+
+// Attach adds a file, with the media type that its bytes have.
+func (d *Draft) Attach(name string, content []byte) {
+	sum := sha256.Sum256(content)
+	d.files = append(d.files, file{name: name, size: int64(len(content)), content: content, mediaType: mediaTypeOf(content), sum: sum[:]})
+}
+
+// AttachReader adds a file that is read later. Writer.Send may open it twice, and fails if it has changed meanwhile. A
+// Submission opens each file once, in their order.
+func (d *Draft) AttachReader(name string, size int64, open func() (io.ReadCloser, error)) {
+	d.files = append(d.files, file{name: name, size: size, open: open})
+}
+
+func mediaTypeOf(content []byte) string {
+	mediaType, _, _ := strings.Cut(http.DetectContentType(content), ";")
+	return mediaType
+}
+
+// IsEmpty reports whether the draft has neither a text nor a file.
+func (d Draft) IsEmpty() bool { return strings.TrimSpace(d.Text) == "" && len(d.files) == 0 }
+
+// Bytes returns the size of the text and the files.
+func (d Draft) Bytes() int64 { return int64(len(d.Text)) + d.fileBytes() }
+
+func (d Draft) fileBytes() (sum int64) {
+	for _, f := range d.files {
+		sum += f.size
+	}
+	return sum
+}
+
+// isLarge reports whether the draft can only go in parts.
+func (d Draft) isLarge() bool { return d.Bytes() > MaxWholeBytes }
+
+// read takes the files into memory. Of a large draft it takes only the digests, and only if a repeat needs them.
+func (d Draft) read(ctx context.Context, notify notice.Func) error {
+	isRepeatable := d.salt == "" && d.Bytes() <= MaxDraftBytes
+	if d.isLarge() && !isRepeatable {
+		return nil
+	}
+	task := notify.Begin("reading", d.Bytes())
+	defer task.End()
+	var done int64
+	for i := range d.files {
+		f := &d.files[i]
+		if f.open == nil {
+			continue
+		}
+		if !d.isLarge() {
+			f.content = make([]byte, 0, f.size)
+		}
+		for piece, err := range f.pieces(ctx) {
+			if err != nil {
+				return err
+			}
+			if !d.isLarge() {
+				f.content = append(f.content, piece...)
+			}
+			done += int64(len(piece))
+			task.Move("reading", done)
+		}
+		if !d.isLarge() {
+			f.open = nil
+		}
+	}
+	return nil
+}
+
+// countParts returns how many pieces the file has.
+func (f *file) countParts() int { return int((f.size + partBytes - 1) / partBytes) }
+
+// pieces reads the file, and yields the content of each part in the same buffer. It ends with an error if the file is not
+// what its size or an earlier reading has said.
+func (f *file) pieces(ctx context.Context) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		if err := f.readPieces(ctx, func(piece []byte) bool { return yield(piece, nil) }); err != nil {
+			yield(nil, fmt.Errorf("cannot attach %s, so nothing was sent: %w", displayname.Quote(f.name), cli.Interrupted(ctx, err)))
+		}
+	}
+}
+
+var errChanged = errors.New("it has changed while it was read")
+
+func (f *file) readPieces(ctx context.Context, yield func([]byte) bool) (err error) {
+	r := io.NopCloser(bytes.NewReader(f.content))
+	if f.open != nil {
+		if r, err = f.open(); err != nil {
+			return err
+		}
+	}
+	defer r.Close()
+	f.mediaType = mediaTypeOf(nil)
+	h, buffer := sha256.New(), make([]byte, min(f.size, partBytes))
+	for left := f.size; left > 0; left -= partBytes {
+		piece := buffer[:min(left, partBytes)]
+		if _, err := io.ReadFull(r, piece); err == io.EOF || err == io.ErrUnexpectedEOF {
+			return errChanged
+		} else if err := cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+		if left == f.size {
+			f.mediaType = mediaTypeOf(piece)
+		}
+		h.Write(piece)
+		if !yield(piece) {
+			return nil
+		}
+	}
+	more, err := io.Copy(io.Discard, io.LimitReader(r, 1))
+	isRewritten := f.sum != nil && !bytes.Equal(f.sum, h.Sum(nil))
+	if more > 0 || isRewritten {
+		return errChanged
+	}
+	f.sum = h.Sum(nil)
+	return err
+}
+
+// message returns the draft as a message. from is "" for an anonymous one. Unless parts is nil, it links to them in place
+// of the files.
+func (d Draft) message(from, to did.ID, parts []outbox.Part) didcrypt.Message {
+	m := didcrypt.Basic(from, to, d.Text, cmp.Or(d.written, time.Now()))
+	m.ID, m.Thread, m.FromPrior = cmp.Or(d.id, m.ID), d.Thread, d.fromPrior
+	isInParts := parts != nil
+	for _, f := range d.files {
+		a := didcrypt.Attachment{Filename: f.name, MediaType: f.mediaType, Content: f.content}
+		for left := f.size; isInParts && left > 0; left -= partBytes {
+			link := didcrypt.PartLink{Bytes: min(left, partBytes)}
+			copy(link.Digest[:], parts[0].Digest)
+			a.Content, a.Links, parts = nil, append(a.Links, link.String()), parts[1:]
+		}
+		m.Attachments = append(m.Attachments, a)
+	}
+	return m
+}
+
+// draftOf is the reverse of Draft.message without parts.
+func draftOf(m didcrypt.Message) Draft {
+	text, _ := m.Text()
+	d := Draft{id: m.ID, written: m.Created, Thread: m.Thread, fromPrior: m.FromPrior, Text: text}
+	for _, a := range m.Attachments {
+		d.Attach(a.Filename, a.Content)
+	}
+	return d
+}
+
+// fingerprint is the part of a digest that comes from the draft and its labels. With it, a digest costs little however large the files are.
+type fingerprint struct {
+	text [sha256.Size]byte
+	rest []byte
+}
+
+// fingerprint must follow read.
+func (d Draft) fingerprint(labels outbox.Labels) fingerprint {
+	var rest []byte
+	for _, f := range d.files {
+		rest = fmt.Appendf(rest, " %q %x", f.name, f.sum)
+	}
+	if d.Thread != "" { // without a thread, the digest must stay as earlier releases computed it
+		rest = fmt.Appendf(rest, " in %q", d.Thread)
+	}
+	if labels != (outbox.Labels{}) { // the same holds without labels
+		rest = fmt.Appendf(rest, " tag %q as %q", labels.Tag, labels.Persona)
+	}
+	return fingerprint{sha256.Sum256([]byte(d.Text)), append(rest, d.salt...)}
+}
+
+// digest hashes the draft, both parties and the recipient's keys. Equal digests identify a repeat.
+func (f fingerprint) digest(from did.ID, to did.Party) [sha256.Size]byte {
+	h := sha256.New()
+	fmt.Fprintf(h, "%q %q %x", from, to.ID, f.text)
+	for _, k := range to.Agreement {
+		if k.Key != nil {
+			fmt.Fprintf(h, " %x", k.Key.Bytes())
+		}
+	}
+	h.Write(f.rest)
+	return [sha256.Size]byte(h.Sum(nil))
+}

@@ -1,0 +1,99 @@
+package sending
+
+import (
+	"crypto/ecdh"
+	"io"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
+)
+
+func TestOnlyTheSameMessageCountsAsARetry(t *testing.T) {
+	const ann = "did:web:ann.example"
+	bob := did.Party{ID: "did:web:bob.example"}
+	other, _ := wallettest.SavedIdentity(t, "https://relay.example")
+	rekeyed := did.Party{ID: bob.ID, Agreement: []did.AgreementKey{{Key: other.AgreementKey().PublicKey()}}}
+	message := func(text, name, content string) Draft {
+		d := Draft{Text: text}
+		d.Attach(name, []byte(content))
+		return d
+	}
+	first := message("hi", "a", "b").fingerprint(outbox.Labels{}).digest(ann, bob)
+	for _, tt := range []struct {
+		name  string
+		draft Draft
+		from  did.ID
+		to    did.Party
+		want  bool
+	}{
+		{"the same", message("hi", "a", "b"), ann, bob, true},
+		{"another text", message("ho", "a", "b"), ann, bob, false},
+		{"another file name", message("hi", "c", "b"), ann, bob, false},
+		{"another file content", message("hi", "a", "c"), ann, bob, false},
+		{"no file", Draft{Text: "hi"}, ann, bob, false},
+		{"in a thread", Draft{Thread: "1", Text: "hi", files: message("hi", "a", "b").files}, ann, bob, false},
+		{"anonymous", message("hi", "a", "b"), "", bob, false},
+		{"another recipient", message("hi", "a", "b"), ann, did.Party{ID: ann}, false},
+		{"the recipient has a new key", message("hi", "a", "b"), ann, rekeyed, false},
+	} {
+		same := tt.draft.fingerprint(outbox.Labels{}).digest(tt.from, tt.to) == first
+		if same != tt.want {
+			t.Errorf("%s: same digest = %v, want %v", tt.name, same, tt.want)
+		}
+	}
+}
+
+func TestTheDigestIsThatOfRelease9(t *testing.T) {
+	const want = "8605afb1b56941be2e75cff142a4c5a05f864d412e4da087b04ef752db52d82b"
+	key, err := ecdh.X25519().NewPublicKey(make([]byte, 32))
+	wallettest.WantError(t, err, "")
+	d := Draft{Text: "hi", Thread: "7", salt: "s"}
+	d.AttachReader("a", 1, func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader("b")), nil })
+	d.Attach("c", nil)
+	wallettest.WantError(t, d.read(t.Context(), notice.Print), "")
+	if got := outbox.ID(d.fingerprint(outbox.Labels{}).digest("did:x:ann", did.Party{ID: "did:x:bob", Agreement: []did.AgreementKey{{Key: key}}})); got != want {
+		t.Errorf("the digest is %s, want %s", got, want)
+	}
+}
+
+func TestAFileHasTheMediaTypeOfItsBytes(t *testing.T) {
+	const png = "\x89PNG\r\n\x1a\n"
+	var d Draft
+	d.AttachReader("photo.txt", int64(len(png)), func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(png)), nil })
+	d.Attach("café.txt", []byte("hi"))
+	wallettest.WantError(t, d.read(t.Context(), notice.Print), "")
+	want := []didcrypt.Attachment{
+		{Filename: "photo.txt", MediaType: "image/png", Content: []byte(png)},
+		{Filename: "café.txt", MediaType: "text/plain", Content: []byte("hi")},
+	}
+	if got := d.message("", "", nil).Attachments; !reflect.DeepEqual(got, want) {
+		t.Errorf("attachments = %+v, want %+v", got, want)
+	}
+}
+
+func TestAFileMustNotChangeWhileItIsRead(t *testing.T) {
+	for name, tt := range map[string]struct{ second, want string }{
+		"the same":    {"abc", ""},
+		"other bytes": {"abd", "has changed"},
+		"shorter":     {"ab", "has changed"},
+		"empty":       {"", "has changed"},
+		"longer":      {"abcd", "has changed"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var last error
+			f := file{name: "a", size: 3}
+			for _, content := range []string{"abc", tt.second} {
+				f.open = func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(content)), nil }
+				for _, last = range f.pieces(t.Context()) {
+				}
+			}
+			wallettest.WantError(t, last, tt.want)
+		})
+	}
+}

@@ -1,0 +1,313 @@
+package sending
+
+import (
+	"context"
+	"crypto/sha256"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
+)
+
+// TestTheOutboxKeepsItsPromisesForParts runs random histories of one message to two relays, and compares them with a model:
+//
+//   - A relay gets a letter only when it has all its parts, and "sent" means that one has got it.
+//   - The message keeps its bytes until it has ended, so that its recipient sees it once.
+//   - A relay gets a confirmed part again only after a kill, when it is old or lost, or when its letter was given up.
+//   - What waits or was killed arrives without its command, also if it began whole. Nothing follows a cancellation.
+//   - What was given up can be tried again, unless it is damaged.
+//   - No parts stay without a letter.
+func TestTheOutboxKeepsItsPromisesForParts(t *testing.T) {
+	u := newUploading(t, 2)
+	wallettest.Printed(t, func() error {
+		rapid.Check(t, func(rt *rapid.T) {
+			u.Mail = t.TempDir()
+			h := &history{t: t, rt: rt, uploading: u, draft: album("hi", partsPerSave+2), hasLost: map[string]bool{}}
+			h.forgetParts()
+			steps := map[string]func(){"send": h.sendIt, "retry": h.retry, "cancel": h.cancel, "damage": h.damage, "day": h.waitADay, "week": h.waitAWeek, "lose": h.lose, "revive": h.revive}
+			h.sendIt()
+			for range rapid.IntRange(1, 5).Draw(rt, "steps") {
+				steps[rapid.SampledFrom(strings.Fields("day retry lose send retry week send cancel damage revive")).Draw(rt, "step")]()
+			}
+			h.finish()
+		})
+		return nil
+	})
+}
+
+// history is one run of the model.
+type history struct {
+	t  *testing.T
+	rt *rapid.T
+	uploading
+	draft Draft
+
+	mu        sync.Mutex                            // guards confirmed during a command
+	confirmed map[string]map[[sha256.Size]byte]bool // the parts that the sender knows each relay to have
+	hasLost   map[string]bool                       // the relays that refuse the sender's receipt
+	letter    *[sha256.Size]byte                    // the envelope that has arrived, until the message ends
+	isDamaged bool                                  // the letter may lose its content
+	isHarmed  bool                                  // the open letter may be given up
+}
+
+// trouble is what happens to a relay after so many posts. -1 also hits the query for its offer.
+type trouble struct {
+	After int
+	What  string
+}
+
+func (h *history) drawTroubles() (troubles []trouble) {
+	for range h.relays {
+		what := rapid.SampledFrom(strings.Fields("down kill none lose interrupt page full unconfirmed cancel")).Draw(h.rt, "trouble")
+		troubles = append(troubles, trouble{rapid.SampledFrom([]int{3, len(h.draft.files), partsPerSave + 1, -1, 0}).Draw(h.rt, "after"), what})
+	}
+	return troubles
+}
+
+// open returns the letter if it may still be delivered.
+func (h *history) open() (e entry, isOpen bool) {
+	entries := h.retrier().entries()
+	if len(entries) == 0 {
+		return e, false
+	}
+	return entries[0], entries[0].IsOpen()
+}
+
+// run runs a command, while a proxy refuses whole messages. It returns the command's error, and whether it was killed.
+func (h *history) run(troubles []trouble, run func(context.Context) error) (isKilled bool, err error) {
+	ctx, interrupt := context.WithCancel(h.t.Context())
+	defer interrupt()
+	var atKill string
+	var cancelling sync.WaitGroup
+	isCancelled := false
+	for i, f := range h.relays {
+		posts := 0
+		f.answerWith(func(q request) answer {
+			h.mu.Lock()
+			defer h.mu.Unlock()
+			switch {
+			case q.kind == 'w' && troubles[i].After < 0 && troubles[i].What == "page":
+				return errorPage
+			case q.kind == 'w':
+				return proxyLimit
+			case isCancelled && q.kind != 'g':
+				h.rt.Errorf("%c is posted after a cancellation", q.kind)
+			case q.kind == 'p' && h.confirmed[f.url][q.digest]:
+				h.rt.Errorf("relay %d gets a part again that it has confirmed", i)
+			}
+			isHit := troubles[i].After < 0 || q.kind != 'g' && posts >= troubles[i].After
+			if q.kind != 'g' {
+				posts++
+			}
+			switch what := troubles[i].What; {
+			case !isHit || what == "none" || what == "cancel" && q.kind == 'g':
+			case what == "lose":
+				if posts == troubles[i].After+1 {
+					f.lose()
+					clear(h.confirmed[f.url])
+					h.hasLost[f.url] = true
+				}
+			case what == "kill" && atKill == "":
+				atKill = h.t.TempDir()
+				copyFolder(h.t, h.Mail, atKill)
+				fallthrough
+			case what == "interrupt":
+				interrupt()
+				return answer{status: -relayOff.status}
+			case what == "cancel":
+				isCancelled = true
+				e, _ := h.open()
+				cancelling.Go(func() { h.retrier().Cancel(h.t.Context(), []string{"all"}) })
+				for e.box.HasParts(e.ID) {
+					time.Sleep(time.Millisecond)
+				}
+			default:
+				return map[string]answer{"down": relayOff, "kill": relayOff, "page": errorPage, "full": mailboxFull, "unconfirmed": {status: -relayOff.status}}[what]
+			}
+			if q.kind == 'p' && q.Header.Get("Holdmail-Receipt") == "" {
+				h.hasLost[f.url] = false
+			}
+			if q.kind == 'p' && !h.hasLost[f.url] {
+				h.confirmed[f.url][q.digest] = true
+			}
+			return answer{}
+		})
+	}
+	err = run(ctx)
+	cancelling.Wait()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if atKill != "" {
+		h.Mail = atKill
+		h.forgetConfirmations()
+	}
+	return atKill != "", err
+}
+
+// copyFolder keeps the times of the files, from which the outbox knows how long a letter has waited.
+func copyFolder(t *testing.T, from, to string) {
+	wallettest.WantError(t, filepath.WalkDir(from, func(path string, d fs.DirEntry, err error) error {
+		target := to + strings.TrimPrefix(path, from)
+		if err != nil || d.IsDir() {
+			return os.MkdirAll(target, 0o700)
+		}
+		stat, _ := d.Info()
+		content, _ := os.ReadFile(path) // Windows refuses to read a lock
+		if err := os.WriteFile(target, content, 0o600); err != nil || stat == nil {
+			return err
+		}
+		return os.Chtimes(target, stat.ModTime(), stat.ModTime())
+	}), "")
+}
+
+// check looks at what a command has done. isSent means that it has said "sent".
+func (h *history) check(isSent bool) {
+	for i, f := range h.relays {
+		_, arrivals := f.take()
+		for _, m := range arrivals {
+			if !m.is(h.draft) {
+				h.rt.Fatalf("relay %d has got a letter without all its parts", i)
+			}
+			if h.letter != nil && *h.letter != m.digest {
+				h.rt.Fatal("the message has arrived with other bytes, so it is shown twice")
+			}
+			h.letter = &m.digest
+		}
+	}
+	e, isOpen := h.open()
+	if (isSent || e.State == outbox.Sent) && h.letter == nil {
+		h.rt.Fatal("the message is sent, and no relay has it")
+	}
+	if e.State == outbox.GivenUp && !h.isHarmed {
+		h.rt.Fatalf("the message is given up: %s", e.Reason)
+	}
+	if e.State == outbox.GivenUp && !h.isDamaged && !e.IsRevivable() {
+		h.rt.Fatalf("the message has lost its files: %s", e.Reason)
+	}
+	if e.State == outbox.GivenUp {
+		h.forgetConfirmations()
+	}
+	if !isOpen && e.State != outbox.Sent && !e.IsRevivable() {
+		h.letter = nil
+	}
+	if left, _ := filepath.Glob(filepath.Join(string(outbox.In(h.Mail)), "*.parts")); e.Upload == nil && len(left) > 0 {
+		h.rt.Fatalf("parts stay for a letter that is %q", e.State)
+	}
+}
+
+func (h *history) sendIt() {
+	s := h.Send
+	s.NoOutbox = rapid.IntRange(0, 3).Draw(h.rt, "flag") == 3
+	if e, _ := h.open(); !e.IsViable() {
+		h.letter, h.isHarmed, h.isDamaged = nil, false, false
+	}
+	isKilled, err := h.run(h.drawTroubles(), func(ctx context.Context) error { return s.sendDraft(ctx, h.draft) })
+	h.check(err == nil && !isKilled)
+	if e, _ := h.open(); isKilled && !s.NoOutbox && e.Upload != nil && e.Unattended().State == outbox.Started {
+		h.rt.Fatal("a killed upload needs its repeat")
+	}
+}
+
+func (h *history) retry() {
+	h.run(h.drawTroubles(), func(ctx context.Context) error { return h.retrier().SendWaiting(ctx) })
+	h.check(false)
+}
+
+func (h *history) cancel() {
+	if err := h.retrier().Cancel(h.t.Context(), []string{"all"}); err != nil {
+		h.rt.Fatal(err)
+	}
+	if _, isOpen := h.open(); isOpen {
+		h.rt.Fatal("the letter stays after its cancellation")
+	}
+	h.check(false)
+}
+
+// damage changes a byte of the parts, or cuts them off there.
+func (h *history) damage() {
+	e, _ := h.open()
+	if e.Upload == nil {
+		return
+	}
+	path := e.box.File(e.ID) + ".parts"
+	parts, _ := os.ReadFile(path)
+	at := (len(parts) - 1) * rapid.IntRange(0, 10).Draw(h.rt, "tenths") / 10
+	if len(parts) == 0 || rapid.Bool().Draw(h.rt, "cut") {
+		parts = parts[:at]
+	} else {
+		parts[at] ^= 1
+	}
+	wallettest.WantError(h.t, os.WriteFile(path, parts, 0o600), "")
+	h.isHarmed, h.isDamaged = true, true
+}
+
+// lose lets the relays lose all parts, and know that.
+func (h *history) lose() {
+	h.forgetConfirmations()
+	for _, f := range h.relays {
+		f.lose()
+		h.hasLost[f.url] = true
+	}
+}
+
+func (h *history) revive() {
+	if e, _ := h.open(); e.IsRevivable() {
+		wallettest.WantError(h.t, h.retrier().Revive([]string{e.ID}), "")
+		h.isHarmed = h.isDamaged
+	}
+}
+
+func (h *history) forgetConfirmations() {
+	h.confirmed = map[string]map[[sha256.Size]byte]bool{}
+	for _, f := range h.relays {
+		h.confirmed[f.url] = map[[sha256.Size]byte]bool{}
+	}
+}
+
+func (h *history) forgetParts() {
+	h.forgetConfirmations()
+	for _, f := range h.relays {
+		f.change(func() { clear(f.parts) })
+	}
+}
+
+// waitADay lets the relays lose all parts.
+func (h *history) waitADay() {
+	h.forgetParts()
+	h.edit(h.t, func(l *outbox.Letter) {
+		if l.Upload != nil {
+			for url, has := range l.Upload.Progress {
+				l.Upload.Progress[url] = outbox.Confirmed{Parts: has.Parts, Since: has.Since.Add(-25 * time.Hour)}
+			}
+		}
+	})
+}
+
+func (h *history) waitAWeek() {
+	h.waitADay()
+	h.edit(h.t, func(l *outbox.Letter) { l.Since, h.isHarmed = l.Since.Add(-outbox.TTL), true })
+}
+
+// finish mends the relays, and has the outbox send what waits.
+func (h *history) finish() {
+	h.edit(h.t, func(l *outbox.Letter) { l.NextTry = time.Time{} })
+	before, _ := h.open()
+	for range 2 { // the first round may give an expired letter up
+		h.run(slices.Repeat([]trouble{{What: "none"}}, len(h.relays)), func(ctx context.Context) error { return h.retrier().SendWaiting(ctx) })
+		h.check(false)
+		h.revive()
+	}
+	isDue := before.Unattended().State == outbox.Waiting || before.IsRevivable()
+	if after, _ := h.open(); isDue && !h.isDamaged && after.State != outbox.Sent {
+		h.rt.Fatalf("the letter has waited, and is now %s: %s", after.State, after.Reason)
+	}
+}

@@ -1,0 +1,75 @@
+package sending
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/geotag"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
+)
+
+// RemovePositions keeps the pictures and videos from telling where they were taken, and says what it has found. It
+// overwrites the content that Attach was given. A file from AttachReader must be an io.ReaderAt, and is not changed.
+func (d *Draft) RemovePositions(notify notice.Func) error {
+	for i := range d.files {
+		f := &d.files[i]
+		name := displayname.Quote(f.name)
+		report, err := f.removePositions()
+		if err != nil {
+			return fmt.Errorf("cannot attach %s, so nothing was sent: %w", name, err)
+		}
+		if len(report.Patches) > 0 {
+			notify.Tell("the GPS position was removed from %s; your original has not changed", name)
+		}
+		if report.IsUnchecked {
+			notify.Warn("%s could not be checked for a GPS position, so it may tell where it was taken", name)
+		}
+	}
+	return nil
+}
+
+func (f *file) removePositions() (geotag.Report, error) {
+	if f.open == nil {
+		report, err := geotag.Scan(bytes.NewReader(f.content), f.size, f.name)
+		report.Apply(f.content, 0)
+		sum := sha256.Sum256(f.content)
+		f.sum = sum[:]
+		return report, err
+	}
+	original := *f
+	f.open = func() (io.ReadCloser, error) { // each reading has its own scan, because the file may have been replaced
+		r, _, err := original.openWithoutPositions()
+		return r, err
+	}
+	r, report, err := original.openWithoutPositions()
+	if err != nil {
+		return report, err
+	}
+	return report, r.Close()
+}
+
+func (f *file) openWithoutPositions() (_ io.ReadCloser, report geotag.Report, err error) {
+	r, err := f.open()
+	if err != nil {
+		return nil, report, err
+	}
+	err = errors.ErrUnsupported
+	if at, ok := r.(io.ReaderAt); ok {
+		report, err = geotag.Scan(at, f.size, f.name)
+	}
+	if err == io.EOF {
+		err = errChanged
+	}
+	if err != nil {
+		r.Close()
+		return nil, report, err
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{report.Reader(r), r}, report, nil
+}

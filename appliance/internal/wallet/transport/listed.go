@@ -1,0 +1,75 @@
+package transport
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
+	"github.com/holdmail/holdmail/appliance/status"
+)
+
+// IsUnlisted reports whether a closed relay has refused a call because the DID is not on its list.
+func IsUnlisted(err error) bool {
+	refused, ok := errors.AsType[*client.Error](err)
+	return ok && refused.Status == http.StatusForbidden && (strings.Contains(refused.Message, client.NotServed) || strings.Contains(refused.Message, client.NotKept))
+}
+
+// AskIfListed checks whether owner is on a relay's list; pass its error to IsUnlisted. It is for a relay reached under a
+// name other than its own, which refuses policy requests. It requests a delivery without an endpoint, which triggers the
+// list check and sends nothing.
+func AskIfListed(ctx context.Context, relay *client.Client, owner *identity.Identity) error {
+	_, err := relay.Deliver(ctx, owner, "", nil)
+	return err
+}
+
+// IsNotKept reports whether a closed relay has refused an envelope because no recipient is on its list.
+func IsNotKept(err error) bool {
+	refused, ok := errors.AsType[*client.Error](err)
+	return ok && IsUnlisted(err) && strings.Contains(refused.Message, client.NotKept)
+}
+
+// AllowAdvice says how a DID gets on the list of owners of the relay at an address. "" is the relay of this machine.
+func (n Network) AllowAdvice(ctx context.Context, address, owner string) string {
+	return "its operator must run: " + n.InstallationAt(ctx, address).Command("mailbox allow "+owner)
+}
+
+// InstallationAt returns how the operator of the relay at an address runs commands.
+func (n Network) InstallationAt(ctx context.Context, address string) status.Installation {
+	if address != "" && n.IsHere(ctx, address) {
+		address = ""
+	}
+	return installed.HowAt(address)
+}
+
+// isOwn reports whether an endpoint is a relay of the sender, or the relay of this machine. With Via it returns true,
+// because that relay includes the text of a refusal only if it refused the envelope itself.
+func (s Sender) isOwn(ctx context.Context, endpoint string) bool {
+	isSame := func(own string) bool { return SameRelay(own, endpoint) }
+	return s.Via != "" || slices.ContainsFunc(s.Own, isSame) || s.IsHere(ctx, endpoint)
+}
+
+// RecipientOf returns the first recipient of an envelope, as the argument of "holdmail mailbox allow". It returns the word
+// DID if the envelope names none.
+func RecipientOf(envelope []byte) string {
+	type recipient struct {
+		Header struct{ Kid string }
+	}
+	var jwe struct {
+		recipient
+		Recipients []recipient
+	}
+	_ = json.Unmarshal(envelope, &jwe) // a partial decode is enough
+	for _, r := range append(jwe.Recipients, jwe.recipient) {
+		if id, err := did.OfKeyID(r.Header.Kid); err == nil {
+			return string(id)
+		}
+	}
+	return "DID"
+}

@@ -1,0 +1,143 @@
+package transport
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/internal/cli"
+)
+
+// Sender posts envelopes to endpoints from DID documents.
+type Sender struct {
+	Network
+	Identity *identity.Identity // authenticates to Via and Fallback; may be nil without them
+	Own      []string           // the sender's relays, which may be at private addresses
+	Via      string             // the relay that delivers all envelopes, or ""
+	Fallback string             // the relay that delivers what needs Tor if this machine has none, or ""
+	Private  bool               // allows all endpoints in the sender's network
+	Tag      string             // labels each envelope; Via and Fallback cannot carry it, and must then be ""
+	Persona  string             // the persona that the sender has put into each route, or ""
+	Until    time.Time          // the deadline for retries; the first attempt always runs
+	// Unwrapped is the size in bytes of the envelope before it was wrapped for mediators. The advice on size limits uses it to
+	// allow for that overhead.
+	Unwrapped int
+	// OnFallback, if it is not nil, is called before Fallback learns of an envelope.
+	OnFallback func()
+	// Pause waits between two attempts. It returns early, with the cause, if ctx ends.
+	Pause func(ctx context.Context, d time.Duration, why error) error
+}
+
+// Send posts an envelope once. Its error is one sentence, and is marked as temporary if a later call may succeed. The
+// envelope may have arrived despite a temporary error. The error wraps a Failure, unless the endpoint is malformed or
+// forbidden.
+func (s Sender) Send(ctx context.Context, endpoint string, envelope []byte) error {
+	return s.conclude(ctx, s.try(ctx, endpoint, envelope), envelope)
+}
+
+// conclude returns the error of a call, with any advice.
+func (s Sender) conclude(ctx context.Context, c call, envelope []byte) error {
+	if IsNotKept(c.err) && s.isOwn(ctx, c.endpoint) {
+		c.unlisted = s.AllowAdvice(ctx, c.endpoint, RecipientOf(envelope))
+	}
+	if c.err != nil && !errors.As(c.err, new(*client.Error)) && s.Via == "" && s.SuccessorOf(c.endpoint) != "" {
+		return fmt.Errorf("%w; %s", c.result(), earlierDomainAdvice)
+	}
+	return c.result()
+}
+
+// way is the retry state of one function passed to Retry, usually one route.
+type way struct {
+	try  func() error
+	err  error         // the error of the last attempt
+	wait time.Duration // the remainder of err's Retry-After
+	took time.Duration // the duration of the last attempt
+}
+
+func (w *way) isSilent() bool { return timedOut(w.err, w.took) }
+
+func (w *way) hasEnded() bool {
+	return !cli.IsTemporary(w.err) || errors.Is(w.err, cli.ErrNoTor)
+}
+
+// Retry calls the functions in order until one succeeds, and otherwise returns the last error. It repeats those with a
+// temporary error in further rounds, with exponential backoff. Each waits for its Retry-After, and those that timed out go
+// last. The first round always runs, no other begins after s.Until, and the deadline interrupts none.
+func (s Sender) Retry(ctx context.Context, tries ...func() error) (err error) {
+	var ways []*way
+	for _, try := range tries {
+		ways = append(ways, &way{try: try})
+	}
+	var wait time.Duration
+	for backoff := time.Second; ; backoff = min(2*backoff, time.Minute) {
+		for _, w := range ways {
+			w.wait -= wait
+			if w.wait > 0 {
+				continue
+			}
+			start := time.Now()
+			err = w.try()
+			if err == nil || ctx.Err() != nil {
+				return cli.Interrupted(ctx, err)
+			}
+			w.err, w.wait, w.took = err, FailureIn(err).Wait, time.Since(start)
+		}
+		ways = silentLast(slices.DeleteFunc(ways, (*way).hasEnded), (*way).isSilent)
+		if len(ways) == 0 {
+			return err
+		}
+		next := slices.MinFunc(ways, func(a, b *way) int { return cmp.Compare(a.wait, b.wait) })
+		left := time.Until(s.Until)
+		wait = backoff
+		if backoff == time.Second { // shorten the first backoff, so that --retry 1 allows a retry
+			wait = min(backoff, (left / 2).Round(time.Millisecond))
+		}
+		wait = max(wait, next.wait)
+		if wait >= left {
+			return err
+		}
+		if err := s.Pause(ctx, wait, next.err); err != nil {
+			return err
+		}
+	}
+}
+
+// newCall returns a call that has not been made yet.
+func (s Sender) newCall(endpoint string, envelope []byte) call {
+	c := call{endpoint: endpoint, size: messageSize{posted: int64(len(envelope)), unwrapped: int64(s.Unwrapped)}}
+	if rule := s.RuleFor(endpoint); rule.NeedsTor(cli.HostOf(endpoint)) && !rule.Always {
+		c.exitAdvice = rule.Advice()
+	}
+	return c
+}
+
+// try posts the envelope once.
+func (s Sender) try(ctx context.Context, endpoint string, envelope []byte) call {
+	c := s.newCall(endpoint, envelope)
+	if s.Via != "" {
+		return s.callVia(ctx, s.Via, c, envelope)
+	}
+	line := s.LineTo(endpoint)
+	defer line.Close()
+	c = line.post(ctx, c, envelope, new(headerTransport))
+	if errors.Is(c.err, cli.ErrNoTor) && s.Fallback != "" {
+		c.unsent = false
+		return s.fallBack(ctx, c, envelope)
+	}
+	return c
+}
+
+// Sleep returns nil after d, or the cause of ctx if ctx ends earlier.
+func Sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-time.After(d):
+		return nil
+	}
+}

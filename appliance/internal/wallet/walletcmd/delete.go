@@ -1,0 +1,89 @@
+package walletcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/wallet"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
+)
+
+// Delete removes messages from the mail folder of an identity.
+type Delete struct {
+	Numbers   []wallet.Number `arg:"" optional:"" name:"number" help:"The numbers that \"holdmail read\" has printed with the messages."`
+	OlderThan cli.Age         `placeholder:"AGE" help:"Delete the messages that arrived longer ago than this, such as 90d, and your copies of that age. Messages that were not shown, were not opened, or have an unsaved file stay, and so does the outbox."`
+	wallet.MailFlags
+	wallet.ContactsFlag
+}
+
+func (d Delete) Validate() error {
+	if (len(d.Numbers) > 0) == (d.OlderThan > 0) {
+		return errors.New("want either the numbers of messages, or --older-than")
+	}
+	return nil
+}
+
+// Run prints how many messages and copies it has deleted. It checks all numbers first, and works offline.
+func (d Delete) Run(ctx context.Context) error {
+	folder, err := wallet.CorrespondentFlags{MailFlags: d.MailFlags}.Inbox()
+	if err != nil {
+		return err
+	}
+	if _, err := os.Stat(d.Mail); err != nil && d.Mail != "" {
+		return err
+	}
+	defer wallet.ShareMail(string(folder))()
+	owner, err := wallet.OpenAddress(d.Identity, notice.Print)
+	if err != nil {
+		return err
+	}
+	folder.Prune()
+	end := time.Now().Add(-time.Duration(d.OlderThan))
+	book, _ := d.ReadBook() // a message that needs a contact's keys then does not open
+	opener := wallet.OfflineOpener(owner, folder, book)
+	entries, err := d.choose(ctx, opener, end)
+	if err != nil {
+		return cli.Interrupted(ctx, err)
+	}
+	messages, err := opener.Delete(ctx, entries)
+	if errors.Is(err, inbox.ErrBusy) {
+		return cli.Temporary(inbox.ErrNotDeleted)
+	}
+	copies := 0
+	if err == nil && d.OlderThan > 0 {
+		copies, err = sent.In(string(folder)).DeleteBefore(ctx, end, wallet.SecretsOf(owner))
+	}
+	_, unprinted := fmt.Printf("%d deleted\n", messages+copies)
+	return cli.Interrupted(ctx, cmp.Or(err, unprinted))
+}
+
+// choose returns the entries with the numbers, or else those that may go because they have arrived before end.
+func (d Delete) choose(ctx context.Context, opener *letter.Opener, end time.Time) ([]inbox.Entry, error) {
+	if len(d.Numbers) > 0 {
+		return d.Numbered(opener.Inbox, d.Numbers...)
+	}
+	aged, err := opener.ArrivedBefore(ctx, end)
+	tellOfSpared("have not opened", aged.Unopened)
+	tellOfSpared(`have files that the next "holdmail read" saves`, aged.Unsaved)
+	return aged.Deletable, err
+}
+
+func tellOfSpared(why string, entries []inbox.Entry) {
+	var numbers []string
+	for _, e := range entries {
+		numbers = append(numbers, strconv.Itoa(e.Number))
+	}
+	if len(numbers) > 0 {
+		cli.Tell("these messages %s, and stay unless you delete them by their numbers: %s", why, strings.Join(numbers, " "))
+	}
+}

@@ -1,8 +1,0 @@
-//go:build !linux
-
-package pullcmd
-
-import "github.com/holdmail/holdmail/appliance/doctor"
-
-// bootHints returns nil, because the service always starts at a login on these systems.
-func bootHints() []doctor.Finding { return nil }

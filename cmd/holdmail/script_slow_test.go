@@ -1,8 +1,0 @@
-//go:build slow && linux
-
-package main
-
-import "testing"
-
-// These scripts take several seconds, or need programs such as curl, git or Tor.
-func TestSlowScripts(t *testing.T) { runScripts(t, "testdata/script-slow") }
