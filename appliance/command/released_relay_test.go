@@ -25,7 +25,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pairing"
 )
@@ -209,7 +209,7 @@ func (h releasedHome) serve(t testing.TB, settings ...string) string {
 	must(t, err)
 	c := loaded.Config
 	c.Port = 0
-	relay, err := appliance.New(t.Context(), c, slog.New(slog.DiscardHandler))
+	relay, err := server.New(t.Context(), c, slog.New(slog.DiscardHandler))
 	must(t, err)
 	served := make(chan error, 1)
 	go func() { served <- relay.Serve(t.Context()) }()

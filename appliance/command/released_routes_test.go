@@ -20,13 +20,13 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
 	"github.com/holdmail/holdmail/appliance/internal/relay/report/metrics"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
 
 func TestReleasedRoutesOfTheRelay(t *testing.T) {
 	c := configWithAllRoutes(t)
-	relay, err := appliance.New(t.Context(), c, slog.New(slog.DiscardHandler))
+	relay, err := server.New(t.Context(), c, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

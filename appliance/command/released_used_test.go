@@ -22,7 +22,7 @@ import (
 )
 
 // write_used in testdata/released/write.sh says what has happened in used.tar.gz. The alerts of its relay are tested in
-// package appliance, which can make a round of checks without waiting.
+// package server, which can make a round of checks without waiting.
 
 func TestReleasedRelayKeepsItsLossesAndBackupResults(t *testing.T) {
 	forReleasesWith(t, "used.tar.gz", func(t *testing.T, h releasedHome) {

@@ -1,7 +1,7 @@
 // Package outgoing makes the connections of the relay, the wallet and pull. It decides whether one goes directly, by a
 // proxy, through Tor, or not at all.
 //
-// It does not know what the requests contain, or who chose their hosts: package egress protects the local network from
+// It does not know what the requests contain, or who chose their hosts: package safehttp protects the local network from
 // untrusted URLs.
 //
 // This package is a part of the program holdmail. To deposit and fetch mail, begin with

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/ipaddr"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/policy"
 )
 
@@ -61,7 +61,7 @@ func FuzzCheckEndpoint(f *testing.F) {
 		if policy.CheckEndpoint(text, policy.EndpointRules{Onion: onion}) != nil {
 			return
 		}
-		e, err := egress.ParseEndpoint(text)
+		e, err := safehttp.ParseEndpoint(text)
 		if err != nil || e.Deliverable() != nil || e.Onion() && !onion {
 			t.Errorf("%q is accepted, but not by egress: %+v, %v", text, e, err)
 		}

@@ -19,7 +19,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/onion"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
@@ -139,12 +139,12 @@ func (p plainErrors) ignoresHostsFile(ctx context.Context, host string) bool {
 func (p plainErrors) explain(err error, host string) error {
 	step, _ := errors.AsType[*net.OpError](err)
 	closed := step != nil && step.Op == "proxyconnect"
-	reason, failed := egress.ExplainSOCKS(err)
+	reason, failed := safehttp.ExplainSOCKS(err)
 	switch toOnion := onion.Is(host); {
 	case closed && toOnion:
 		return reworded{fmt.Errorf("an onion address %w, and %v: %s", ErrNoTor, step.Err, startTor), err}
 	case failed && toOnion:
-		return reworded{errors.New(strings.Replace(reason, egress.OnionUnreachable, "Tor does not find the service", 1)), err}
+		return reworded{errors.New(strings.Replace(reason, safehttp.OnionUnreachable, "Tor does not find the service", 1)), err}
 	case closed && p.rule.Always:
 		return reworded{fmt.Errorf("no SOCKS proxy listens at %s", p.rule.TorProxy), err}
 	case failed && p.rule.Always:

@@ -22,7 +22,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/webhook/pairing"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -138,7 +138,7 @@ func ReadStatus(path string) (*doctor.PullStatus, error) {
 	if err := errors.Join(err, f.Close()); err != nil { // on Windows, pull cannot replace it while it is open
 		return nil, err
 	}
-	s := &doctor.PullStatus{Stopped: !operator.Listens(filepath.Join(filepath.Dir(path), settings.SocketName))}
+	s := &doctor.PullStatus{Stopped: !localserver.Listens(filepath.Join(filepath.Dir(path), settings.SocketName))}
 	return s, json.Unmarshal(b, s)
 }
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -116,4 +116,4 @@ func (r testRelay) run(t *testing.T) {
 	t.Cleanup(serving.Wait)
 }
 
-var stores = Stores{IsEmpty: appliance.IsEmpty, HasMail: appliance.HasMail}
+var stores = Stores{IsEmpty: server.IsEmpty, HasMail: server.HasMail}

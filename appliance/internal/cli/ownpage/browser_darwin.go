@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 )
 
 // openBrowser shows the page in the default browser. The link goes through a pipe, because every user can read the
 // arguments of a program such as open.
-func openBrowser(page *operator.Page, host string) error {
+func openBrowser(page *localserver.Page, host string) error {
 	if os.Getenv("SSH_CONNECTION") != "" {
 		return errNoBrowser
 	}

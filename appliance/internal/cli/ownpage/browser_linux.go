@@ -14,12 +14,12 @@ import (
 	"strings"
 	"syscall"
 
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 )
 
 // openBrowser shows the page in the browser of the variable BROWSER, or else of the desktop. Every user can read the
 // arguments of that program, so it gets a link of its own, which only a connection of this user can spend.
-func openBrowser(page *operator.Page, host string) error {
+func openBrowser(page *localserver.Page, host string) error {
 	if os.Getenv("WSL_DISTRO_NAME")+os.Getenv("WSL_INTEROP") != "" {
 		return nil // root carries the connections of a browser on Windows, so only the printed link works; it needs no tunnel
 	}

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 )
 
 func TestTheBrowserGetsALinkThatWorksOnce(t *testing.T) {
@@ -22,7 +22,7 @@ func TestTheBrowserGetsALinkThatWorksOnce(t *testing.T) {
 	for _, name := range []string{"BROWSER", "DISPLAY", "WAYLAND_DISPLAY", "SUDO_USER", "WSL_DISTRO_NAME", "WSL_INTEROP"} {
 		t.Setenv(name, "")
 	}
-	page, server := operator.NewPage("", ""), httptest.NewUnstartedServer(nil)
+	page, server := localserver.NewPage("", ""), httptest.NewUnstartedServer(nil)
 	defer server.Close()
 	host := server.Listener.Addr().String()
 	if err := openBrowser(page, host); !errors.Is(err, errNoBrowser) {
@@ -45,12 +45,12 @@ func TestUnderWSLNoBrowserStartsAndNoTunnelIsAdvised(t *testing.T) {
 	t.Setenv("WSL_DISTRO_NAME", "Debian")
 	for _, browser := range []string{"", "/no/such/browser"} {
 		t.Setenv("BROWSER", browser)
-		check(t, openBrowser(operator.NewPage("", ""), "127.0.0.1:1"))
+		check(t, openBrowser(localserver.NewPage("", ""), "127.0.0.1:1"))
 	}
 }
 
 func TestAnotherUserCannotSpendTheLinkOfTheBrowser(t *testing.T) {
-	page, server := operator.NewPage("", ""), httptest.NewUnstartedServer(nil)
+	page, server := localserver.NewPage("", ""), httptest.NewUnstartedServer(nil)
 	defer server.Close()
 	link := page.LinkFor(server.Listener.Addr().String(), func(r *http.Request) bool { return isFromUser(r, os.Geteuid()+1) })
 	server.Config.Handler = page.Handler(nil)

@@ -5,11 +5,11 @@ import (
 
 	"golang.org/x/sys/windows"
 
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 )
 
 // openBrowser shows the page in the default browser. Only this user and the administrators can read its arguments.
-func openBrowser(page *operator.Page, host string) error {
+func openBrowser(page *localserver.Page, host string) error {
 	if os.Getenv("SSH_CONNECTION") != "" {
 		return errNoBrowser
 	}

@@ -16,7 +16,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 )
 
 var errNoBrowser = errors.New("this session has no browser")
@@ -26,7 +26,7 @@ var errNoBrowser = errors.New("this session has no browser")
 //
 // With port 0, the port differs each time, so no other user can have left a script in the browser for this origin.
 // Any other port is meant for a tunnel that already exists.
-func Launch(ctx context.Context, page *operator.Page, port uint16) (net.Listener, error) {
+func Launch(ctx context.Context, page *localserver.Page, port uint16) (net.Listener, error) {
 	l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
 	if err != nil {
 		return nil, err

@@ -22,7 +22,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
@@ -65,7 +65,7 @@ func (f Flags) Use(ctx context.Context, do func(Log) error) error {
 			return err
 		}
 		err := do(running)
-		if !errors.Is(err, operator.ErrNotRunning) {
+		if !errors.Is(err, localserver.ErrNotRunning) {
 			return err
 		}
 		err = f.useFile(filepath.Join(state, settings.JournalName), do)

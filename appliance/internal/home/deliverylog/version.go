@@ -13,7 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/filelock"
 )
@@ -40,12 +40,12 @@ func (OtherVersion) Remedy() string {
 
 func (v OtherVersion) Error() string { return v.Text() + "; " + v.Remedy() }
 
-// CompareVersions returns an OtherVersion, or another error if pull is stuck. The error is operator.ErrNotRunning if this
+// CompareVersions returns an OtherVersion, or another error if pull is stuck. The error is localserver.ErrNotRunning if this
 // user finds no pull at the socket in a state folder.
 func CompareVersions(ctx context.Context, s settings.Settings, state string) error {
 	socket := filepath.Join(state, settings.SocketName)
-	if !operator.Listens(socket) {
-		return operator.ErrNotRunning
+	if !localserver.Listens(socket) {
+		return localserver.ErrNotRunning
 	}
 	ctx, cancel := context.WithTimeout(ctx, AnswerTimeout)
 	defer cancel()
@@ -55,8 +55,8 @@ func CompareVersions(ctx context.Context, s settings.Settings, state string) err
 		return errStuck(AnswerTimeout)
 	case errors.Is(err, context.Canceled):
 		return err
-	case err != nil && !operator.Listens(socket): // it has just stopped
-		return operator.ErrNotRunning
+	case err != nil && !localserver.Listens(socket): // it has just stopped
+		return localserver.ErrNotRunning
 	}
 	if own := s.ExactVersion(); err != nil || running != own {
 		return OtherVersion{Pull: running, Own: own}
@@ -74,7 +74,7 @@ func (f Flags) CheckPull(ctx context.Context) error {
 	starting, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for {
-		if err := CompareVersions(ctx, f.Settings, state); !errors.Is(err, operator.ErrNotRunning) {
+		if err := CompareVersions(ctx, f.Settings, state); !errors.Is(err, localserver.ErrNotRunning) {
 			return err
 		}
 		if !isLocked(file) {

@@ -21,7 +21,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/target"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
@@ -82,7 +82,7 @@ func (f changeFlags) tellPull(ctx context.Context) (runs, registered bool) {
 	ctx, cancel := context.WithTimeout(ctx, reloadTimeout)
 	defer cancel()
 	err = history.Client{Socket: filepath.Join(state, settings.SocketName)}.Reload(ctx)
-	if errors.Is(err, operator.ErrNotRunning) {
+	if errors.Is(err, localserver.ErrNotRunning) {
 		return false, false
 	}
 	if err != nil {

@@ -26,7 +26,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/target"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
@@ -94,7 +94,7 @@ func (l hookLog) follow(ctx context.Context, selection history.Selection) error 
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case errors.Is(err, operator.ErrNotRunning):
+		case errors.Is(err, localserver.ErrNotRunning):
 			return fmt.Errorf("--follow needs holdmail pull, which is not running: start it with %s, or leave out --follow", service.StartCommand())
 		case err == nil && print == nil: // the first one, which is empty
 			print = l.printer(os.Stdout)

@@ -25,7 +25,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/hooks/target"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
@@ -130,7 +130,7 @@ func (c hookTest) prepare(ctx context.Context, client history.Client) error {
 		return fmt.Errorf("no event was sent, because %w", err)
 	}
 	switch err := client.Reload(ctx); {
-	case errors.Is(err, operator.ErrNotRunning):
+	case errors.Is(err, localserver.ErrNotRunning):
 		return fmt.Errorf("no event was sent, because pull is not running; start it first: %s", service.StartCommand())
 	case err != nil:
 		return fmt.Errorf("no event was sent, because pull cannot serve the hook: %w", err)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 )
 
 func TestNoHookChangesBesideAPullOfAnotherVersion(t *testing.T) {
@@ -27,13 +27,13 @@ func TestNoHookChangesBesideAPullOfAnotherVersion(t *testing.T) {
 		}
 		t.Cleanup(func() { os.RemoveAll(folder) })
 		f.hooks = filepath.Join(folder, "hooks")
-		socket, err := operator.ListenUnix(filepath.Join(folder, settings.SocketName), "")
+		socket, err := localserver.ListenUnix(filepath.Join(folder, settings.SocketName), "")
 		if err != nil {
 			t.Fatal(err)
 		}
 		var g sync.WaitGroup
 		t.Cleanup(g.Wait)
-		g.Go(func() { operator.Serve(t.Context(), socket, pull, slog.New(slog.DiscardHandler)) })
+		g.Go(func() { localserver.Serve(t.Context(), socket, pull, slog.New(slog.DiscardHandler)) })
 
 		const text = "a 1 verify=github\n"
 		f.write("hooks", text)

@@ -25,7 +25,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home/deliverylog"
 	"github.com/holdmail/holdmail/appliance/internal/home/pullcmd"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pairing"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
@@ -219,7 +219,7 @@ func (c *computer) startPull() (stop func()) {
 			c.Errorf("pull: %v", err)
 		}
 	})
-	await(c, "pull", func() bool { return operator.Listens(filepath.Join(c.flags.State, settings.SocketName)) })
+	await(c, "pull", func() bool { return localserver.Listens(filepath.Join(c.flags.State, settings.SocketName)) })
 	return stop
 }
 

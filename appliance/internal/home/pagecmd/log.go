@@ -14,7 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home/hookfile"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
@@ -86,7 +86,7 @@ func askLog[T any](l *logReader, read func(deliverylog.Log) (T, error)) (T, erro
 func ask[T any](l *logReader, fromPull func(deliverylog.Log) (T, error), fromFile func() (T, error)) (answer T, err error) {
 	for range 2 {
 		answer, err = fromPull(history.Client{Socket: l.socket()})
-		if errors.Is(err, operator.ErrNotRunning) {
+		if errors.Is(err, localserver.ErrNotRunning) {
 			answer, err = fromFile()
 		}
 		if err == nil {

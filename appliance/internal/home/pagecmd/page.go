@@ -12,7 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/ownpage"
 	"github.com/holdmail/holdmail/appliance/internal/home/deliverylog"
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 )
 
 // Page serves the page. It has the flags of hook replay, so that both use the same hooks and targets.
@@ -36,7 +36,7 @@ func (p Page) Run(ctx context.Context) error {
 
 // serve answers the browser until the server's context ends. Then it waits for the replays, which record their results.
 func (s *server) serve(l net.Listener) {
-	operator.Serve(s.ctx, l, s.handler(), slog.Default())
+	localserver.Serve(s.ctx, l, s.handler(), slog.Default())
 	s.replaying.Lock()
 	defer s.replaying.Unlock()
 	s.relay.wait()

@@ -18,7 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/home/deliverylog"
 	"github.com/holdmail/holdmail/appliance/internal/home/hookfile"
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
@@ -35,7 +35,7 @@ const (
 type server struct {
 	ctx       context.Context // ends with the command
 	flags     deliverylog.Flags
-	page      *operator.Page
+	page      *localserver.Page
 	log       *logReader
 	relay     *relayWatch
 	checks    checks
@@ -63,7 +63,7 @@ func newServer(ctx context.Context, f deliverylog.Flags) (*server, error) {
 		return nil, err
 	}
 	s := &server{
-		ctx: ctx, flags: f, page: operator.NewPage(document, "holdmail hook page"), hooksFile: hooksFile,
+		ctx: ctx, flags: f, page: localserver.NewPage(document, "holdmail hook page"), hooksFile: hooksFile,
 		known: map[string]pull.Hook{}, ids: map[string]string{},
 		log:   &logReader{folder: folder, key: key, hooksFile: hooksFile, answerTimeout: deliverylog.AnswerTimeout},
 		relay: &relayWatch{ask: askRelay(f.Settings, f.Key, f.State)},
@@ -212,7 +212,7 @@ func (s *server) sendState(w http.ResponseWriter, r *http.Request) error {
 	if len(entries) == 0 {
 		now.First = firstCommands(hooks, q.hook)
 	}
-	now.HandsOver = operator.Listens(s.log.socket())
+	now.HandsOver = localserver.Listens(s.log.socket())
 	if errors.Is(errList, errStuck) {
 		now.Pull = stuckCard()
 	} else {

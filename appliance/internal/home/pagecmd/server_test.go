@@ -22,7 +22,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/home"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -79,7 +79,7 @@ func TestAPullThatDoesNotAnswerIsShownAsStuck(t *testing.T) {
 	check(t, err)
 	defer s.relay.wait()
 	s.log.answerTimeout = 50 * time.Millisecond
-	socket, err := operator.ListenUnix(s.log.socket(), "")
+	socket, err := localserver.ListenUnix(s.log.socket(), "")
 	check(t, err)
 	defer socket.Close()
 	answer := httptest.NewRecorder()

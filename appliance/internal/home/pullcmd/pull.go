@@ -20,7 +20,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home/hookfile"
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/program"
@@ -189,7 +189,7 @@ const lockName = "pull.lock"
 
 // showRunning makes isRunning true until release is called. If that fails, a second pull only takes longer to exit.
 func showRunning(state string) (release func()) {
-	if operator.Listens(filepath.Join(state, settings.SocketName)) {
+	if localserver.Listens(filepath.Join(state, settings.SocketName)) {
 		return func() {}
 	}
 	f, err := durable.OpenFile(filepath.Join(state, lockName), os.O_RDWR|os.O_CREATE, 0o600)
@@ -202,7 +202,7 @@ func showRunning(state string) (release func()) {
 
 // isRunning reports whether a pull uses a state folder. The lock of the journal does not show that, since commands take it too.
 func isRunning(state string) bool {
-	if operator.Listens(filepath.Join(state, settings.SocketName)) {
+	if localserver.Listens(filepath.Join(state, settings.SocketName)) {
 		return true
 	}
 	f, err := durable.OpenFile(filepath.Join(state, lockName), os.O_RDONLY, 0)

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -58,7 +58,7 @@ func (s *Server) answerBackup(w http.ResponseWriter, r *http.Request) {
 // tellProgress returns a function that tells the client how many bytes are copied or read.
 func tellProgress(w http.ResponseWriter, conn *http.ResponseController) func(bytes int64) {
 	return func(bytes int64) {
-		_ = conn.SetWriteDeadline(time.Now().Add(operator.AnswerTimeout))
+		_ = conn.SetWriteDeadline(time.Now().Add(localserver.AnswerTimeout))
 		w.Header().Set(copiedHeader, strconv.FormatInt(bytes, 10))
 		w.WriteHeader(http.StatusProcessing)
 	}

@@ -10,7 +10,7 @@ import (
 	"net/textproto"
 	"strconv"
 
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -50,7 +50,7 @@ func Check(ctx context.Context, socket string, read func(bytes int64)) (found st
 
 // BackupSaved tells the relay at a socket that a backup of that size is complete.
 func BackupSaved(ctx context.Context, socket string, bytes int64) error {
-	ctx, cancel := context.WithTimeout(ctx, operator.AnswerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, localserver.AnswerTimeout)
 	defer cancel()
 	answer, err := ask(ctx, socket, http.MethodPost, fmt.Sprint(backupPath, "?bytes=", bytes))
 	if err != nil {

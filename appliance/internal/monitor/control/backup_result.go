@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"net/http"
 
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -18,13 +18,13 @@ const (
 // BackupEnded tells the relay at a socket how a backup has ended: run has a Kind, and one of Succeeded, Failed and
 // Interrupted. It returns the same errors as Status, and an error if the relay is too old for this call.
 func BackupEnded(ctx context.Context, socket string, run status.BackupResult) error {
-	ctx, cancel := context.WithTimeout(ctx, operator.AnswerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, localserver.AnswerTimeout)
 	defer cancel()
 	text, err := json.Marshal(run)
 	if err != nil {
 		return err
 	}
-	answer, err := operator.Ask(ctx, "the relay", socket, http.MethodPost, backupResultPath, bytes.NewReader(text))
+	answer, err := localserver.Ask(ctx, "the relay", socket, http.MethodPost, backupResultPath, bytes.NewReader(text))
 	if err != nil {
 		return err
 	}

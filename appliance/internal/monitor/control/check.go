@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 )
 
 // progressInterval is the time between two reports about a check, which may read very many small messages.
@@ -22,7 +22,7 @@ func (s *Server) answerCheck(w http.ResponseWriter, r *http.Request) {
 		}
 	})
 	w.Header().Del(copiedHeader)
-	_ = conn.SetWriteDeadline(time.Now().Add(operator.AnswerTimeout))
+	_ = conn.SetWriteDeadline(time.Now().Add(localserver.AnswerTimeout))
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return

@@ -7,12 +7,12 @@ import (
 	"io"
 	"net/http"
 
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
 // ErrNotRunning means that no relay listens on a socket.
-var ErrNotRunning = operator.ErrNotRunning
+var ErrNotRunning = localserver.ErrNotRunning
 
 const maxAnswer = 1 << 20 // size limit of an answer, in bytes
 
@@ -45,7 +45,7 @@ func NewLink(ctx context.Context, socket string) (l Link, err error) {
 
 // call decodes the answer of the relay at a socket into answer.
 func call(ctx context.Context, socket, method, path string, answer any) error {
-	ctx, cancel := context.WithTimeout(ctx, operator.AnswerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, localserver.AnswerTimeout)
 	defer cancel()
 	body, err := ask(ctx, socket, method, path)
 	if err != nil {
@@ -61,5 +61,5 @@ func call(ctx context.Context, socket, method, path string, answer any) error {
 // ask returns the answer of the relay at a socket, which the caller closes. The error is the relay's reason
 // if it refuses.
 func ask(ctx context.Context, socket, method, path string) (answer io.ReadCloser, err error) {
-	return operator.Ask(ctx, "the relay", socket, method, path, nil)
+	return localserver.Ask(ctx, "the relay", socket, method, path, nil)
 }

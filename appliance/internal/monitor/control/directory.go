@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"net/url"
 
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 )
 
 // Directory has the DIDs of OpenPayload.
@@ -83,7 +83,7 @@ func NewToken(ctx context.Context, socket, did string) (string, error) {
 }
 
 func askText(ctx context.Context, socket, method, path string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, operator.AnswerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, localserver.AnswerTimeout)
 	defer cancel()
 	answer, err := ask(ctx, socket, method, path)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"time"
 
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 )
 
 const (
@@ -36,9 +36,9 @@ func Dismiss(ctx context.Context, socket string, all map[string]time.Time) (unsa
 	if err != nil {
 		return "", err
 	}
-	ctx, cancel := context.WithTimeout(ctx, operator.AnswerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, localserver.AnswerTimeout)
 	defer cancel()
-	answer, err := operator.Ask(ctx, "the relay", socket, http.MethodPut, dismissedPath, bytes.NewReader(body))
+	answer, err := localserver.Ask(ctx, "the relay", socket, http.MethodPut, dismissedPath, bytes.NewReader(body))
 	if err != nil {
 		return "", err
 	}

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage/durable"
 )
@@ -48,7 +48,7 @@ func Open(o Options) (*Server, error) {
 	if err := durable.MakeFolder(filepath.Dir(o.Socket)); err != nil {
 		return nil, err
 	}
-	socket, err := operator.ListenUnix(o.Socket, o.Group)
+	socket, err := localserver.ListenUnix(o.Socket, o.Group)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func (s *Server) Serve(ctx context.Context) {
 	if s.options.Dismiss != nil {
 		calls.HandleFunc("PUT "+dismissedPath, forOwner(s.answerDismissed))
 	}
-	operator.Serve(ctx, s.socket, calls, s.options.Log)
+	localserver.Serve(ctx, s.socket, calls, s.options.Log)
 }
 
 // Close closes the socket, if Serve has not done so.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 )
 
 // noticeTime is how long the relay may take to notice that a client has gone.
@@ -31,7 +31,7 @@ func (t *turn) alone(h http.HandlerFunc) http.HandlerFunc {
 		conn := http.NewResponseController(w)
 		_ = conn.SetReadDeadline(time.Time{}) // otherwise the request ends with its ReadTimeout
 		err := t.take(r.Context())
-		_ = conn.SetWriteDeadline(time.Now().Add(operator.AnswerTimeout))
+		_ = conn.SetWriteDeadline(time.Now().Add(localserver.AnswerTimeout))
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
@@ -44,7 +44,7 @@ func (t *turn) alone(h http.HandlerFunc) http.HandlerFunc {
 // take takes the turn, unless another client uses it. It waits for a call whose client has gone, because the relay
 // removes its copy only then, which takes seconds on a slow disk.
 func (t *turn) take(ctx context.Context) error {
-	for range operator.AnswerTimeout / noticeTime {
+	for range localserver.AnswerTimeout / noticeTime {
 		select {
 		case t.taken <- struct{}{}:
 			t.mu.Lock()

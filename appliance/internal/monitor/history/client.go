@@ -9,12 +9,12 @@ import (
 	"iter"
 	"net/http"
 
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
 // Client uses the Log of a holdmail pull that runs. It has the same methods as Log. The error is
-// operator.ErrNotRunning if pull does not run.
+// localserver.ErrNotRunning if pull does not run.
 type Client struct {
 	Socket string // path
 }
@@ -98,7 +98,7 @@ func (c Client) ask(ctx context.Context, path string, q question) iter.Seq2[line
 			yield(line{}, err)
 			return
 		}
-		answer, err := operator.Ask(ctx, "holdmail pull", c.Socket, http.MethodPost, path, bytes.NewReader(body))
+		answer, err := localserver.Ask(ctx, "holdmail pull", c.Socket, http.MethodPost, path, bytes.NewReader(body))
 		if err != nil {
 			yield(line{}, err)
 			return

@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"time"
 
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
@@ -24,7 +24,7 @@ const (
 	versionPath = "/version" // sends the version of the program
 
 	maxQuestion  = 1 << 20 // bytes
-	maxFollowers = 8       // followers may take only some of the connections that operator.Serve allows
+	maxFollowers = 8       // followers may take only some of the connections that localserver.Serve allows
 )
 
 // question is what a client sends.
@@ -51,9 +51,9 @@ type Server struct {
 	following chan struct{} // has an element for each follower
 }
 
-// Listen opens a socket for this user alone, as operator.ListenUnix does. It replaces the socket that a killed process has left.
+// Listen opens a socket for this user alone, as localserver.ListenUnix does. It replaces the socket that a killed process has left.
 func Listen(path string, log *Log) (*Server, error) {
-	socket, err := operator.ListenUnix(path, "")
+	socket, err := localserver.ListenUnix(path, "")
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func (s *Server) Serve(ctx context.Context, log *slog.Logger) {
 	calls.HandleFunc("POST "+dropPath, answer(s.drop))
 	calls.HandleFunc("POST "+reloadPath, answer(s.reload))
 	calls.HandleFunc("POST "+versionPath, answer(s.version))
-	operator.Serve(ctx, s.socket, calls, log)
+	localserver.Serve(ctx, s.socket, calls, log)
 }
 
 func (s *Server) list(ctx context.Context, q question, out *output) error {
@@ -157,7 +157,7 @@ type output struct {
 }
 
 func (o *output) write(l line) error {
-	if err := o.conn.SetWriteDeadline(time.Now().Add(operator.AnswerTimeout)); err != nil {
+	if err := o.conn.SetWriteDeadline(time.Now().Add(localserver.AnswerTimeout)); err != nil {
 		return err
 	}
 	err := json.NewEncoder(o.w).Encode(l)

@@ -11,7 +11,7 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 )
 
 const (
@@ -26,9 +26,9 @@ const (
 	serviceTimeout = 15 * time.Second
 )
 
-// Getter is the part of egress.Courier that looks up services.
+// Getter is the part of safehttp.Courier that looks up services.
 type Getter interface {
-	Get(ctx context.Context, from egress.Endpoint, mediaTypes string, accept func(document []byte) error) error
+	Get(ctx context.Context, from safehttp.Endpoint, mediaTypes string, accept func(document []byte) error) error
 }
 
 // Services looks up the services of DIDs. Anyone who can write a delivery policy can make it request a
@@ -101,14 +101,14 @@ func webDocument(ctx context.Context, web Getter, id did.ID) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotFound, err)
 	}
-	from, err := egress.ParseEndpoint(u.String())
+	from, err := safehttp.ParseEndpoint(u.String())
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotFound, err)
 	}
 	var found []byte
 	err = web.Get(ctx, from, webMediaTypes, func(document []byte) error {
 		if stated, _ := did.ParseServices(document); stated != string(id) {
-			return &egress.Failure{Party: egress.Relay, Status: http.StatusNotFound, Message: "the answer is not the document of this DID"}
+			return &safehttp.Failure{Party: safehttp.Relay, Status: http.StatusNotFound, Message: "the answer is not the document of this DID"}
 		}
 		found = bytes.Clone(document)
 		return nil
@@ -122,7 +122,7 @@ func webDocument(ctx context.Context, web Getter, id did.ID) ([]byte, error) {
 // webFailure returns ErrNotFound if another request for the document would fail in the same way, and
 // otherwise ErrUnreachable.
 func webFailure(err error) error {
-	if f, ok := errors.AsType[*egress.Failure](err); ok {
+	if f, ok := errors.AsType[*safehttp.Failure](err); ok {
 		switch {
 		case f.Status == http.StatusNotFound, f.Status == http.StatusGone:
 			return fmt.Errorf("%w: according to its host", ErrNotFound)

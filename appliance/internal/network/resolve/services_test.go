@@ -17,7 +17,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/network/resolve"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
@@ -28,7 +28,7 @@ type host struct {
 	asked    []string
 }
 
-func (h *host) Get(_ context.Context, from egress.Endpoint, _ string, accept func([]byte) error) error {
+func (h *host) Get(_ context.Context, from safehttp.Endpoint, _ string, accept func([]byte) error) error {
 	h.asked = append(h.asked, from.String())
 	if h.err != nil {
 		return h.err
@@ -58,7 +58,7 @@ func TestServicesOfADocumentAreRequestedOnce(t *testing.T) {
 
 func TestServicesThatCannotBeFound(t *testing.T) {
 	answer := func(status int) error {
-		return &egress.Failure{Party: egress.Relay, Status: status, Message: "refused"}
+		return &safehttp.Failure{Party: safehttp.Relay, Status: status, Message: "refused"}
 	}
 	for _, tt := range []struct {
 		name string
@@ -125,12 +125,12 @@ func TestServicesHidePrivateHosts(t *testing.T) {
 	}))
 	defer server.Close()
 	id := did.ID("did:web:localhost%3A" + server.URL[strings.LastIndex(server.URL, ":")+1:])
-	options := egress.Options{
+	options := safehttp.Options{
 		Private:  []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")},
 		TLS:      &tls.Config{InsecureSkipVerify: true}, // the certificate is for example.com
-		Clearnet: egress.Timeouts{Connect: time.Second, Total: time.Second},
+		Clearnet: safehttp.Timeouts{Connect: time.Second, Total: time.Second},
 	}
-	courier := egress.NewCourier(options)
+	courier := safehttp.NewCourier(options)
 	failures := map[string]bool{}
 	for _, tt := range []struct {
 		id     did.ID
@@ -144,7 +144,7 @@ func TestServicesHidePrivateHosts(t *testing.T) {
 		if took := time.Since(start); !errors.Is(err, resolve.ErrUnreachable) || took < time.Second {
 			t.Errorf("%v: error = %v after %v, want ErrUnreachable after a second", tt, err, took)
 		}
-		if f, ok := errors.AsType[*egress.Failure](err); ok {
+		if f, ok := errors.AsType[*safehttp.Failure](err); ok {
 			failures[f.Message] = true
 		}
 	}
@@ -153,8 +153,8 @@ func TestServicesHidePrivateHosts(t *testing.T) {
 	}
 	status = http.StatusOK
 	document.Store(`{"id":"` + string(id) + `"}`)
-	options.Clearnet = egress.Timeouts{Connect: time.Minute, Total: time.Minute} // A busy machine needs more than a second.
-	if _, err := resolve.NewServices(egress.NewCourier(options), nil).Services(t.Context(), id); err != nil {
+	options.Clearnet = safehttp.Timeouts{Connect: time.Minute, Total: time.Minute} // A busy machine needs more than a second.
+	if _, err := resolve.NewServices(safehttp.NewCourier(options), nil).Services(t.Context(), id); err != nil {
 		t.Errorf("a document at an allowed address: %v", err)
 	}
 }
@@ -162,7 +162,7 @@ func TestServicesHidePrivateHosts(t *testing.T) {
 // slowHost does not answer.
 type slowHost struct{ asked atomic.Int32 }
 
-func (h *slowHost) Get(ctx context.Context, _ egress.Endpoint, _ string, _ func([]byte) error) error {
+func (h *slowHost) Get(ctx context.Context, _ safehttp.Endpoint, _ string, _ func([]byte) error) error {
 	h.asked.Add(1)
 	<-ctx.Done()
 	return ctx.Err()

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/base/phrase"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 )
 
 const (
@@ -24,7 +24,7 @@ const (
 const webMediaTypes = "application/did+json, application/did+ld+json, application/json"
 
 // Web resolves did:web. It requests the document over https from the host that the DID
-// names, if its egress rules allow that host.
+// names, if its rules allow that host.
 type Web struct {
 	http    *http.Client
 	timeout time.Duration
@@ -35,7 +35,7 @@ type Web struct {
 // NewWeb returns a resolver that connects only where rules allow. It makes at most 16
 // requests at the same time, and at most two to the same host. A request may take five
 // seconds, or longer through Tor, and a document may have 64 KiB.
-func NewWeb(rules egress.Rules) *Web {
+func NewWeb(rules safehttp.Rules) *Web {
 	timeout := rules.Way.Extend(webTimeout)
 	return &Web{http: rules.Client(timeout), timeout: timeout, onlyTor: rules.Way.OnlyTor, slots: make(chan struct{}, maxWebRequests)}
 }
@@ -104,7 +104,7 @@ func (w *Web) request(ctx context.Context, id did.ID) (status int, body []byte, 
 var errTooLarge = errors.New("the document is too large")
 
 // webError converts the error of a request into one without any part of the DID. It
-// returns ErrNotFound if another try would fail in the same way. A host that egress
+// returns ErrNotFound if another try would fail in the same way. A host that safehttp
 // refuses and a host that does not exist give the same error, so that a client cannot use
 // it to explore this network.
 func webError(err error) error {
@@ -112,7 +112,7 @@ func webError(err error) error {
 	switch {
 	case errors.Is(err, did.ErrNotWeb):
 		return fmt.Errorf("%w: %w", ErrNotFound, did.ErrNotWeb)
-	case errors.Is(err, egress.ErrForbidden), errors.As(err, &dns) && dns.IsNotFound:
+	case errors.Is(err, safehttp.ErrForbidden), errors.As(err, &dns) && dns.IsNotFound:
 		return fmt.Errorf("%w: its host does not exist or is not allowed", ErrNotFound)
 	case errors.Is(err, errTooLarge):
 		return fmt.Errorf("%w: its document is larger than %d bytes", ErrNotFound, maxWebDocument)

@@ -17,7 +17,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/network/resolve"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
@@ -27,14 +27,14 @@ type webHost struct {
 	id did.ID // the did:web of the host
 }
 
-func newWebHost(t testing.TB, h http.HandlerFunc, change ...func(*egress.Rules)) webHost {
+func newWebHost(t testing.TB, h http.HandlerFunc, change ...func(*safehttp.Rules)) webHost {
 	t.Helper()
 	server := httptest.NewTLSServer(h)
 	t.Cleanup(server.Close)
 	trusted := x509.NewCertPool()
 	trusted.AddCert(server.Certificate())
 	port := server.Listener.Addr().(*net.TCPAddr).Port
-	rules := egress.Rules{
+	rules := safehttp.Rules{
 		Ports: []uint16{uint16(port)}, Private: true,
 		TLS: &tls.Config{RootCAs: trusted, ServerName: "example.com"}, // the certificate's name
 	}
@@ -119,18 +119,18 @@ func TestWebHostsWithoutADocument(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
 		answer http.HandlerFunc
-		change func(*egress.Rules)
+		change func(*safehttp.Rules)
 		id     did.ID // "" means the DID of the host
 		want   error
 	}{
-		{"hangs up", hangUp, func(*egress.Rules) {}, "", resolve.ErrUnreachable},
-		{"has an untrusted certificate", hangUp, func(r *egress.Rules) { r.TLS.RootCAs = x509.NewCertPool() }, "", resolve.ErrUnreachable},
-		{"is down", hangUp, func(r *egress.Rules) { r.Ports = []uint16{closed} }, did.ID(fmt.Sprint("did:web:localhost%3A", closed)), resolve.ErrUnreachable},
-		{"redirects", redirect, func(*egress.Rules) {}, "", resolve.ErrNotFound},
-		{"has a private address", hangUp, func(r *egress.Rules) { r.Private = false }, "", resolve.ErrNotFound},
-		{"is on another port", hangUp, func(r *egress.Rules) { r.Ports = []uint16{443} }, "", resolve.ErrNotFound},
-		{"is named by an address", hangUp, func(*egress.Rules) {}, "did:web:127.0.0.1", resolve.ErrNotFound},
-		{"is not in a did:web", hangUp, func(*egress.Rules) {}, "did:key:z1", resolve.ErrNotFound},
+		{"hangs up", hangUp, func(*safehttp.Rules) {}, "", resolve.ErrUnreachable},
+		{"has an untrusted certificate", hangUp, func(r *safehttp.Rules) { r.TLS.RootCAs = x509.NewCertPool() }, "", resolve.ErrUnreachable},
+		{"is down", hangUp, func(r *safehttp.Rules) { r.Ports = []uint16{closed} }, did.ID(fmt.Sprint("did:web:localhost%3A", closed)), resolve.ErrUnreachable},
+		{"redirects", redirect, func(*safehttp.Rules) {}, "", resolve.ErrNotFound},
+		{"has a private address", hangUp, func(r *safehttp.Rules) { r.Private = false }, "", resolve.ErrNotFound},
+		{"is on another port", hangUp, func(r *safehttp.Rules) { r.Ports = []uint16{443} }, "", resolve.ErrNotFound},
+		{"is named by an address", hangUp, func(*safehttp.Rules) {}, "did:web:127.0.0.1", resolve.ErrNotFound},
+		{"is not in a did:web", hangUp, func(*safehttp.Rules) {}, "did:key:z1", resolve.ErrNotFound},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			host := newWebHost(t, tt.answer, tt.change)

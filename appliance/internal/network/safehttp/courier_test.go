@@ -13,22 +13,22 @@ import (
 	"testing"
 	"time"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 func quiet() *log.Logger { return log.New(io.Discard, "", 0) }
 
 // patient is for tests that do not end by a timeout.
-var patient = egress.Timeouts{Connect: time.Minute, Total: time.Minute}
+var patient = safehttp.Timeouts{Connect: time.Minute, Total: time.Minute}
 
 // timeOut calls send, which must run into a timeout of party, and returns its error. On
 // a busy machine a short timeout may end an earlier part of the delivery, so timeOut
 // tries longer ones.
-func timeOut(party egress.Party, send func(egress.Timeouts) error) error {
+func timeOut(party safehttp.Party, send func(safehttp.Timeouts) error) error {
 	for timeout := 100 * time.Millisecond; ; timeout *= 2 {
-		err := send(egress.Timeouts{Connect: timeout, Total: 2 * timeout})
-		if f, ok := errors.AsType[*egress.Failure](err); !ok || f.Party == party || timeout > 10*time.Second {
+		err := send(safehttp.Timeouts{Connect: timeout, Total: 2 * timeout})
+		if f, ok := errors.AsType[*safehttp.Failure](err); !ok || f.Party == party || timeout > 10*time.Second {
 			return err
 		}
 	}
@@ -50,7 +50,7 @@ func TestSendDeliversTheExactBody(t *testing.T) {
 		w.WriteHeader(http.StatusAccepted)
 		io.WriteString(w, "thanks")
 	})
-	c := egress.NewPublicCourier(egress.Options{TLS: ca.trust(), Clearnet: patient})
+	c := safehttp.NewPublicCourier(safehttp.Options{TLS: ca.trust(), Clearnet: patient})
 	for range 2 {
 		if answer, err := send(t, c, url+"/a%2Fb"); err != nil || string(answer) != "thanks" {
 			t.Errorf("answer = %q, %v", answer, err)
@@ -76,17 +76,17 @@ func TestInvalidCertificatesAreRejected(t *testing.T) {
 		"hangs up": {"https://" + listen(t, func(conn net.Conn) { conn.Read(make([]byte, 1<<10)) }), "the endpoint hung up during the TLS handshake"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := egress.NewPublicCourier(egress.Options{TLS: ca.trust(), Clearnet: patient})
+			c := safehttp.NewPublicCourier(safehttp.Options{TLS: ca.trust(), Clearnet: patient})
 			_, err := send(t, c, tt.url)
-			wantFailure(t, err, egress.TLS, tt.want)
+			wantFailure(t, err, safehttp.TLS, tt.want)
 		})
 	}
 	hanging := "https://" + listen(t, silence)
-	err := timeOut(egress.TLS, func(p egress.Timeouts) error {
-		_, err := send(t, egress.NewPublicCourier(egress.Options{Clearnet: p}), hanging)
+	err := timeOut(safehttp.TLS, func(p safehttp.Timeouts) error {
+		_, err := send(t, safehttp.NewPublicCourier(safehttp.Options{Clearnet: p}), hanging)
 		return err
 	})
-	wantFailure(t, err, egress.TLS, "the endpoint did not complete the TLS handshake in time")
+	wantFailure(t, err, safehttp.TLS, "the endpoint did not complete the TLS handshake in time")
 }
 
 func TestPlainTextServiceReceivesOnlyAHandshake(t *testing.T) {
@@ -96,8 +96,8 @@ func TestPlainTextServiceReceivesOnlyAHandshake(t *testing.T) {
 		n, _ := conn.Read(first)
 		heard <- first[:n]
 	})
-	c := egress.NewPublicCourier(egress.Options{Clearnet: patient})
-	e, err := egress.ParseEndpoint("https://" + address + "/SET-owned")
+	c := safehttp.NewPublicCourier(safehttp.Options{Clearnet: patient})
+	e, err := safehttp.ParseEndpoint("https://" + address + "/SET-owned")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,9 +151,9 @@ func TestFailuresOfTheRelay(t *testing.T) {
 	for name, tt := range rows {
 		t.Run(name, func(t *testing.T) {
 			url := serve(t, ca.issue(t, "", time.Now().Add(time.Hour)), tt.answer)
-			c := egress.NewPublicCourier(egress.Options{TLS: ca.trust(), Clearnet: patient})
+			c := safehttp.NewPublicCourier(safehttp.Options{TLS: ca.trust(), Clearnet: patient})
 			_, err := send(t, c, url)
-			f := wantFailure(t, err, egress.Relay, tt.message)
+			f := wantFailure(t, err, safehttp.Relay, tt.message)
 			if f.Status != tt.status || f.RetryAfter != tt.retry {
 				t.Errorf("status %d, retry after %v; want %d, %v", f.Status, f.RetryAfter, tt.status, tt.retry)
 			}
@@ -200,11 +200,11 @@ func TestSendTimesOut(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			url := serve(t, ca.issue(t, "", time.Now().Add(time.Hour)), answer)
-			err := timeOut(egress.Relay, func(p egress.Timeouts) error {
-				_, err := send(t, egress.NewPublicCourier(egress.Options{TLS: ca.trust(), Clearnet: p}), url)
+			err := timeOut(safehttp.Relay, func(p safehttp.Timeouts) error {
+				_, err := send(t, safehttp.NewPublicCourier(safehttp.Options{TLS: ca.trust(), Clearnet: p}), url)
 				return err
 			})
-			wantFailure(t, err, egress.Relay, "the endpoint did not answer in time")
+			wantFailure(t, err, safehttp.Relay, "the endpoint did not answer in time")
 		})
 	}
 }
@@ -219,11 +219,11 @@ func TestCancelEndsTheDelivery(t *testing.T) {
 		<-r.Context().Done()
 		close(gone)
 	})
-	e, err := egress.ParseEndpoint(url)
+	e, err := safehttp.ParseEndpoint(url)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := egress.NewPublicCourier(egress.Options{TLS: ca.trust(), Clearnet: patient})
+	c := safehttp.NewPublicCourier(safehttp.Options{TLS: ca.trust(), Clearnet: patient})
 	if err := c.Send(ctx, e, sealed()); !errors.Is(err, leave) {
 		t.Errorf("error = %v, want %v", err, leave)
 	}
@@ -231,15 +231,15 @@ func TestCancelEndsTheDelivery(t *testing.T) {
 }
 
 func TestHostRefusesTheConnection(t *testing.T) {
-	c := egress.NewPublicCourier(egress.Options{Clearnet: patient})
+	c := safehttp.NewPublicCourier(safehttp.Options{Clearnet: patient})
 	_, err := send(t, c, "https://"+porttest.Closed(t))
-	wantFailure(t, err, egress.Host, "the endpoint's host refused the connection")
+	wantFailure(t, err, safehttp.Host, "the endpoint's host refused the connection")
 }
 
 func TestPlainHTTPIsAllowedForOnionServicesOnly(t *testing.T) {
 	plain := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("called") }))
 	t.Cleanup(plain.Close)
-	if _, err := send(t, egress.NewPublicCourier(egress.Options{}), plain.URL); !errors.Is(err, egress.ErrEndpoint) {
+	if _, err := send(t, safehttp.NewPublicCourier(safehttp.Options{}), plain.URL); !errors.Is(err, safehttp.ErrEndpoint) {
 		t.Errorf("error = %v, want ErrEndpoint", err)
 	}
 }
@@ -250,8 +250,8 @@ func TestCourierIgnoresProxiesOfTheEnvironment(t *testing.T) {
 	for _, name := range []string{"HTTPS_PROXY", "HTTP_PROXY", "ALL_PROXY"} {
 		t.Setenv(name, proxy.URL)
 	}
-	_, err := send(t, egress.NewPublicCourier(egress.Options{Clearnet: patient}), "https://"+porttest.Closed(t))
-	wantFailure(t, err, egress.Host, "the endpoint's host refused the connection")
+	_, err := send(t, safehttp.NewPublicCourier(safehttp.Options{Clearnet: patient}), "https://"+porttest.Closed(t))
+	wantFailure(t, err, safehttp.Host, "the endpoint's host refused the connection")
 }
 
 func TestGetRequestsADocument(t *testing.T) {
@@ -267,8 +267,8 @@ func TestGetRequestsADocument(t *testing.T) {
 		}
 		io.WriteString(w, "{}")
 	})
-	get := func(c *egress.Courier, path string) (document string, err error) {
-		from, err := egress.ParseEndpoint(url + path)
+	get := func(c *safehttp.Courier, path string) (document string, err error) {
+		from, err := safehttp.ParseEndpoint(url + path)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -278,13 +278,13 @@ func TestGetRequestsADocument(t *testing.T) {
 		})
 		return document, err
 	}
-	c := egress.NewPublicCourier(egress.Options{TLS: ca.trust(), Clearnet: patient})
+	c := safehttp.NewPublicCourier(safehttp.Options{TLS: ca.trust(), Clearnet: patient})
 	if document, err := get(c, "/did.json"); err != nil || document != "{}" {
 		t.Errorf("Get = %q, %v; want {}", document, err)
 	}
 	_, err := get(c, "/elsewhere")
-	wantFailure(t, err, egress.Relay, "the endpoint redirects (302), and redirects are not followed")
+	wantFailure(t, err, safehttp.Relay, "the endpoint redirects (302), and redirects are not followed")
 
-	_, err = get(egress.NewCourier(egress.Options{TLS: ca.trust(), Clearnet: egress.Timeouts{Connect: time.Millisecond, Total: time.Minute}}), "/did.json")
-	wantFailure(t, err, egress.Host, "no relay was reached: the endpoint's host is unknown, or in a private network")
+	_, err = get(safehttp.NewCourier(safehttp.Options{TLS: ca.trust(), Clearnet: safehttp.Timeouts{Connect: time.Millisecond, Total: time.Minute}}), "/did.json")
+	wantFailure(t, err, safehttp.Host, "no relay was reached: the endpoint's host is unknown, or in a private network")
 }

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/net/dns/dnsmessage"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
@@ -96,12 +96,12 @@ func TestOnionNamesAreNotLookedUpByDNS(t *testing.T) {
 		}
 	})}
 	for name, proxy := range proxies {
-		c := egress.NewCourier(egress.Options{Proxy: proxy, Onion: patient})
+		c := safehttp.NewCourier(safehttp.Options{Proxy: proxy, Onion: patient})
 		for _, host := range []string{onionName, "a.ONION.", "OnIoN", "x." + onionName, "a_b.onion"} {
 			for _, scheme := range []string{"http://", "https://"} {
 				if _, err := send(t, c, scheme+host); err == nil {
 					t.Errorf("proxy %s: %s was reached", name, host)
-				} else if _, ok := errors.AsType[*egress.Failure](err); !ok && !errors.Is(err, egress.ErrEndpoint) {
+				} else if _, ok := errors.AsType[*safehttp.Failure](err); !ok && !errors.Is(err, safehttp.ErrEndpoint) {
 					t.Errorf("proxy %s: %s: %v", name, host, err)
 				}
 			}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 )
 
 func TestParseEndpointNormalizes(t *testing.T) {
@@ -26,7 +26,7 @@ func TestParseEndpointNormalizes(t *testing.T) {
 		"https://" + onionName + ":8080":             "https://" + onionName + ":8080",
 		"http://" + strings.ToUpper(onionName) + ".": "http://" + onionName,
 	} {
-		e, err := egress.ParseEndpoint(text)
+		e, err := safehttp.ParseEndpoint(text)
 		if err != nil || e.String() != want || e.Deliverable() != nil {
 			t.Errorf("%s: %s, %v, %v; want %s", text, e, err, e.Deliverable(), want)
 		}
@@ -46,11 +46,11 @@ func TestParseEndpointRejects(t *testing.T) {
 		"https://" + strings.Repeat("a", 64) + ".example", "https://" + strings.Repeat("a.", 127) + "example", "https://relay.example/" + strings.Repeat("a", 2048),
 		"http://relay.example", "http://127.0.0.1:6379", "http://relay.onion.example", "http://relayonion", "http://[::1]",
 	} {
-		e, err := egress.ParseEndpoint(text)
+		e, err := safehttp.ParseEndpoint(text)
 		if err == nil {
 			err = e.Deliverable()
 		}
-		if !errors.Is(err, egress.ErrEndpoint) || strings.ContainsAny(err.Error(), "\n%") {
+		if !errors.Is(err, safehttp.ErrEndpoint) || strings.ContainsAny(err.Error(), "\n%") {
 			t.Errorf("%q: %v, %v; want ErrEndpoint", text, e, err)
 		}
 	}
@@ -63,9 +63,9 @@ func FuzzEndpoint(f *testing.F) {
 	}
 	name := regexp.MustCompile(`^[a-z0-9_-]+(\.[a-z0-9_-]+)*$`)
 	f.Fuzz(func(t *testing.T, text string) {
-		e, err := egress.ParseEndpoint(text)
+		e, err := safehttp.ParseEndpoint(text)
 		if err != nil {
-			if !errors.Is(err, egress.ErrEndpoint) {
+			if !errors.Is(err, safehttp.ErrEndpoint) {
 				t.Errorf("%q: %v", text, err)
 			}
 			return
@@ -80,7 +80,7 @@ func FuzzEndpoint(f *testing.F) {
 		if err != nil || u.Hostname() != e.Host || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
 			t.Fatalf("%q is %q, which is %+v, %v to others", text, e, u, err)
 		}
-		again, err := egress.ParseEndpoint(e.String())
+		again, err := safehttp.ParseEndpoint(e.String())
 		if err != nil || again != e {
 			t.Errorf("%q is %+v, and that is %+v, %v", text, e, again, err)
 		}

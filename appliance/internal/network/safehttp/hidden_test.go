@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 )
@@ -40,9 +40,9 @@ func farAway(t *testing.T, status int) (ca authority, tor string, seen chan aske
 func TestAHiddenCourierLeavesOnlyThroughTor(t *testing.T) {
 	defer resolve(t, nil).wantNoLookup(t)
 	ca, tor, seen := farAway(t, http.StatusOK)
-	instant := egress.Timeouts{Connect: time.Nanosecond, Total: time.Nanosecond}
-	o := egress.Options{Proxy: tor, OnlyTor: true, TLS: ca.trust(), Onion: patient, Clearnet: instant, OwnHost: "pi.lan"}
-	if _, err := send(t, egress.NewCourier(o), "https://far.example"); err != nil || (<-seen).host != "far.example" {
+	instant := safehttp.Timeouts{Connect: time.Nanosecond, Total: time.Nanosecond}
+	o := safehttp.Options{Proxy: tor, OnlyTor: true, TLS: ca.trust(), Onion: patient, Clearnet: instant, OwnHost: "pi.lan"}
+	if _, err := send(t, safehttp.NewCourier(o), "https://far.example"); err != nil || (<-seen).host != "far.example" {
 		t.Errorf("through Tor, with its limits: %v", err)
 	}
 
@@ -51,15 +51,15 @@ func TestAHiddenCourierLeavesOnlyThroughTor(t *testing.T) {
 	unreached := listen(t, func(conn net.Conn) { socks(conn); reply(conn, 4) })
 	for _, tt := range []struct {
 		tor   string
-		party egress.Party
+		party safehttp.Party
 		want  string
 	}{
-		{porttest.Closed(t), egress.Proxy, "the Tor proxy cannot be reached"},
-		{unreached, egress.Host, "Tor gets no connection to the endpoint's host"},
-		{forbidding, egress.Relay, "the endpoint answered 403"},
+		{porttest.Closed(t), safehttp.Proxy, "the Tor proxy cannot be reached"},
+		{unreached, safehttp.Host, "Tor gets no connection to the endpoint's host"},
+		{forbidding, safehttp.Relay, "the endpoint answered 403"},
 	} {
 		o.Proxy = tt.tor
-		_, err := send(t, egress.NewCourier(o), "https://far.example")
+		_, err := send(t, safehttp.NewCourier(o), "https://far.example")
 		wantFailure(t, err, tt.party, tt.want+remedy)
 	}
 }
@@ -68,16 +68,16 @@ func TestAHiddenCourierGuardsTheLocalNetwork(t *testing.T) {
 	defer resolve(t, nil).wantNoLookup(t)
 	ca := newAuthority(t)
 	neighbour := serve(t, ca.issue(t, "", time.Now().Add(time.Hour)), func(http.ResponseWriter, *http.Request) {})
-	o := egress.Options{
+	o := safehttp.Options{
 		Proxy: listen(t, func(net.Conn) { t.Error("Tor was called") }), OnlyTor: true, TLS: ca.trust(),
-		Clearnet: egress.Timeouts{Connect: 100 * time.Millisecond, Total: time.Second},
+		Clearnet: safehttp.Timeouts{Connect: 100 * time.Millisecond, Total: time.Second},
 	}
 	for _, url := range []string{neighbour, "https://nas.lan", "https://nas"} {
-		_, err := send(t, egress.NewCourier(o), url)
-		wantFailure(t, err, egress.Host, "no relay was reached: the endpoint's host is unknown, or in a private network")
+		_, err := send(t, safehttp.NewCourier(o), url)
+		wantFailure(t, err, safehttp.Host, "no relay was reached: the endpoint's host is unknown, or in a private network")
 	}
 	o.Private, o.Clearnet = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}, patient
-	if _, err := send(t, egress.NewCourier(o), neighbour); err != nil {
+	if _, err := send(t, safehttp.NewCourier(o), neighbour); err != nil {
 		t.Errorf("a neighbour that the operator allows: %v", err)
 	}
 }
@@ -85,9 +85,9 @@ func TestAHiddenCourierGuardsTheLocalNetwork(t *testing.T) {
 func TestRulesHoldThroughTor(t *testing.T) {
 	defer resolve(t, nil).wantNoLookup(t)
 	ca, tor, seen := farAway(t, http.StatusOK)
-	client := egress.Rules{Ports: []uint16{443}, TLS: ca.trust(), Way: outgoing.Rule{TorProxy: tor, OnlyTor: true}}.Client(time.Minute)
+	client := safehttp.Rules{Ports: []uint16{443}, TLS: ca.trust(), Way: outgoing.Rule{TorProxy: tor, OnlyTor: true}}.Client(time.Minute)
 	for _, url := range []string{"https://far.example:8443", "http://far.example:443", "https://nas.lan", "https://127.0.0.1"} {
-		if _, err := client.Get(url); !errors.Is(err, egress.ErrForbidden) || len(seen) > 0 {
+		if _, err := client.Get(url); !errors.Is(err, safehttp.ErrForbidden) || len(seen) > 0 {
 			t.Errorf("%s: %v after %d calls of Tor, want ErrForbidden after none", url, err, len(seen))
 		}
 	}
@@ -103,10 +103,10 @@ func TestRulesHoldThroughTor(t *testing.T) {
 
 func TestALargeBodyHasMoreTimeThroughTor(t *testing.T) {
 	ca, tor, _ := farAway(t, http.StatusOK)
-	c := egress.NewCourier(egress.Options{Proxy: tor, OnlyTor: true, TLS: ca.trust(), Onion: egress.Timeouts{Connect: time.Minute, Total: 1}})
-	accept := egress.Target{Accept: func(int, []byte) error { return nil }}
-	m := egress.Message{Body: make([]byte, 63<<10), Targets: []egress.Target{accept}, Progress: func(int) {}}
-	if err := c.Send(t.Context(), egress.Endpoint{Scheme: "https", Host: "far.example", Port: 443}, m); err != nil {
+	c := safehttp.NewCourier(safehttp.Options{Proxy: tor, OnlyTor: true, TLS: ca.trust(), Onion: safehttp.Timeouts{Connect: time.Minute, Total: 1}})
+	accept := safehttp.Target{Accept: func(int, []byte) error { return nil }}
+	m := safehttp.Message{Body: make([]byte, 63<<10), Targets: []safehttp.Target{accept}, Progress: func(int) {}}
+	if err := c.Send(t.Context(), safehttp.Endpoint{Scheme: "https", Host: "far.example", Port: 443}, m); err != nil {
 		t.Error(err)
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
@@ -85,7 +85,7 @@ func TestOnionServicesAreReachedThroughTheProxy(t *testing.T) {
 	}))
 	t.Cleanup(service.Close)
 	proxy, seen := socksTo(t, strings.TrimPrefix(service.URL, "http://"))
-	c := egress.NewCourier(egress.Options{Proxy: proxy, Onion: patient})
+	c := safehttp.NewCourier(safehttp.Options{Proxy: proxy, Onion: patient})
 	for _, tt := range []struct{ url, host, port, answer string }{
 		{"http://" + onionName + "/didcomm", onionName, "80", onionName + "/didcommsealed"},
 		{"http://" + strings.ToUpper(onionName) + ".:8080", onionName, "8080", onionName + ":8080/sealed"},
@@ -102,14 +102,14 @@ func TestOnionServicesAreReachedThroughTheProxy(t *testing.T) {
 }
 
 func TestInvalidOnionNamesAreNotSentToTheProxy(t *testing.T) {
-	proxied := egress.NewCourier(egress.Options{Onion: patient, Proxy: listen(t, func(net.Conn) { t.Error("the proxy was called") })})
-	alone := egress.NewCourier(egress.Options{Onion: patient})
+	proxied := safehttp.NewCourier(safehttp.Options{Onion: patient, Proxy: listen(t, func(net.Conn) { t.Error("the proxy was called") })})
+	alone := safehttp.NewCourier(safehttp.Options{Onion: patient})
 	for _, host := range []string{"onion", "abc.onion", "expyuzz4wqqyqhjn.onion", "o" + onionName[1:], onionName + ".onion", onionName[1:]} {
-		if _, err := send(t, proxied, "http://"+host); !errors.Is(err, egress.ErrEndpoint) {
+		if _, err := send(t, proxied, "http://"+host); !errors.Is(err, safehttp.ErrEndpoint) {
 			t.Errorf("%s: %v, want ErrEndpoint", host, err)
 		}
 		_, err := send(t, alone, "http://"+host) // whatever the name
-		wantFailure(t, err, egress.Proxy, "onion endpoint requires a Tor proxy (set ARCHON_DIDCOMM_TOR_PROXY)")
+		wantFailure(t, err, safehttp.Proxy, "onion endpoint requires a Tor proxy (set ARCHON_DIDCOMM_TOR_PROXY)")
 	}
 }
 
@@ -117,7 +117,7 @@ func TestEveryOnionServiceHasItsOwnCircuits(t *testing.T) {
 	service := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(service.Close)
 	proxy, seen := socksTo(t, strings.TrimPrefix(service.URL, "http://"))
-	circuit := func(c *egress.Courier, host string) asked {
+	circuit := func(c *safehttp.Courier, host string) asked {
 		if _, err := send(t, c, "http://"+host); err != nil {
 			t.Fatal(err)
 		}
@@ -127,12 +127,12 @@ func TestEveryOnionServiceHasItsOwnCircuits(t *testing.T) {
 		}
 		return asked{user: a.user, password: a.password}
 	}
-	c := egress.NewCourier(egress.Options{Proxy: proxy, Onion: patient})
+	c := safehttp.NewCourier(safehttp.Options{Proxy: proxy, Onion: patient})
 	first, other := circuit(c, onionName), circuit(c, otherOnion)
 	if again := circuit(c, onionName); first != again || first == other {
 		t.Errorf("one host: %v and %v; another: %v", first, again, other)
 	}
-	if run := circuit(egress.NewCourier(egress.Options{Proxy: proxy, Onion: patient}), onionName); run == first {
+	if run := circuit(safehttp.NewCourier(safehttp.Options{Proxy: proxy, Onion: patient}), onionName); run == first {
 		t.Errorf("another run has the credentials of this one: %v", run)
 	}
 }
@@ -142,38 +142,38 @@ func TestOnionServiceWithTLS(t *testing.T) {
 	hello := func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "hello") }
 	own := serve(t, ca.issue(t, onionName, time.Now().Add(time.Hour)), hello)
 	proxy, _ := socksTo(t, strings.TrimPrefix(own, "https://"))
-	c := egress.NewCourier(egress.Options{Proxy: proxy, TLS: ca.trust(), Onion: patient})
+	c := safehttp.NewCourier(safehttp.Options{Proxy: proxy, TLS: ca.trust(), Onion: patient})
 	if answer, err := send(t, c, "https://"+onionName); err != nil || string(answer) != "hello" {
 		t.Errorf("answer = %q, %v", answer, err)
 	}
 	_, err := send(t, c, "https://"+otherOnion)
-	wantFailure(t, err, egress.TLS, "the endpoint's certificate is for another name")
+	wantFailure(t, err, safehttp.TLS, "the endpoint's certificate is for another name")
 }
 
 func TestProxyReplyCodesAreExplained(t *testing.T) {
 	known := map[byte]struct {
-		party egress.Party
+		party safehttp.Party
 		words string
 	}{
-		0x01: {egress.Onion, "the onion service cannot be reached: the proxy does not say why"},
-		0x02: {egress.Proxy, "the proxy for onion services refused: its rules forbid the connection"},
-		0x03: {egress.Onion, "the onion service cannot be reached"},
-		0x04: {egress.Onion, "the onion service cannot be reached"},
-		0x05: {egress.Onion, "the onion service refused the connection"},
-		0x06: {egress.Onion, "the onion service did not take a connection in time"},
-		0x07: {egress.Proxy, "the proxy for onion services refused: it makes no connections"},
-		0x08: {egress.Proxy, "the proxy for onion services refused: it takes no names"},
-		0xF0: {egress.Onion, "the onion service cannot be reached: its descriptor was not found, it may be down"},
-		0xF1: {egress.Onion, "the onion service cannot be reached: its descriptor is not valid"},
-		0xF2: {egress.Onion, "the onion service cannot be reached: the introduction failed"},
-		0xF3: {egress.Onion, "the onion service cannot be reached: the rendezvous failed"},
-		0xF4: {egress.Onion, "the onion service cannot be reached: it wants a client authorization, and the proxy has none"},
-		0xF5: {egress.Onion, "the onion service cannot be reached: it does not take the proxy's client authorization"},
-		0xF6: {egress.Onion, "the onion service cannot be reached: its name is not valid"},
-		0xF7: {egress.Onion, "the onion service cannot be reached: the introduction timed out"},
+		0x01: {safehttp.Onion, "the onion service cannot be reached: the proxy does not say why"},
+		0x02: {safehttp.Proxy, "the proxy for onion services refused: its rules forbid the connection"},
+		0x03: {safehttp.Onion, "the onion service cannot be reached"},
+		0x04: {safehttp.Onion, "the onion service cannot be reached"},
+		0x05: {safehttp.Onion, "the onion service refused the connection"},
+		0x06: {safehttp.Onion, "the onion service did not take a connection in time"},
+		0x07: {safehttp.Proxy, "the proxy for onion services refused: it makes no connections"},
+		0x08: {safehttp.Proxy, "the proxy for onion services refused: it takes no names"},
+		0xF0: {safehttp.Onion, "the onion service cannot be reached: its descriptor was not found, it may be down"},
+		0xF1: {safehttp.Onion, "the onion service cannot be reached: its descriptor is not valid"},
+		0xF2: {safehttp.Onion, "the onion service cannot be reached: the introduction failed"},
+		0xF3: {safehttp.Onion, "the onion service cannot be reached: the rendezvous failed"},
+		0xF4: {safehttp.Onion, "the onion service cannot be reached: it wants a client authorization, and the proxy has none"},
+		0xF5: {safehttp.Onion, "the onion service cannot be reached: it does not take the proxy's client authorization"},
+		0xF6: {safehttp.Onion, "the onion service cannot be reached: its name is not valid"},
+		0xF7: {safehttp.Onion, "the onion service cannot be reached: the introduction timed out"},
 	}
 	codes := make(chan byte, 1)
-	c := egress.NewCourier(egress.Options{Onion: patient, Proxy: listen(t, func(conn net.Conn) {
+	c := safehttp.NewCourier(safehttp.Options{Onion: patient, Proxy: listen(t, func(conn net.Conn) {
 		if _, err := socks(conn); err != nil {
 			t.Error(err)
 		}
@@ -182,7 +182,7 @@ func TestProxyReplyCodesAreExplained(t *testing.T) {
 	for code := byte(1); code != 0; code++ {
 		want, ok := known[code]
 		if !ok {
-			want.party, want.words = egress.Proxy, fmt.Sprintf("the proxy for onion services refused: it answered with the code %d", code)
+			want.party, want.words = safehttp.Proxy, fmt.Sprintf("the proxy for onion services refused: it answered with the code %d", code)
 		}
 		codes <- code
 		_, err := send(t, c, "http://"+onionName)
@@ -214,28 +214,28 @@ func TestFailuresOfTheProxy(t *testing.T) {
 	for name, tt := range map[string]struct {
 		address string
 		hangs   bool
-		party   egress.Party
+		party   safehttp.Party
 		message string
 	}{
-		"none":                    {"", false, egress.Proxy, "onion endpoint requires a Tor proxy (set ARCHON_DIDCOMM_TOR_PROXY)"},
-		"not there":               {porttest.Closed(t), false, egress.Proxy, proxy + "cannot be reached"},
-		"hangs":                   {listen(t, silence), true, egress.Proxy, proxy + "did not answer in time"},
-		"hangs after its hello":   {asks("\x05\x02"), true, egress.Onion, "the onion service was not reached in time"},
-		"hangs before its reply":  {replies(""), true, egress.Onion, "the onion service was not reached in time"},
-		"hangs amid its reply":    {replies("\x05\x00\x00\x03\xff"), true, egress.Onion, "the onion service was not reached in time"},
-		"hangs up":                {listen(t, func(conn net.Conn) { conn.Read(make([]byte, 64)) }), false, egress.Proxy, proxy + "hung up before it answered"},
-		"speaks HTTP":             {asks("HTTP/1.1 400 Bad Request\r\n\r\n"), false, egress.Proxy, proxy + "does not speak SOCKS5 as it should"},
-		"speaks SOCKS4":           {asks("\x00\x5a"), false, egress.Proxy, proxy + "does not speak SOCKS5 as it should"},
-		"takes no authentication": {asks("\x05\xff"), false, egress.Proxy, proxy + "refused: it wants another authentication"},
-		"wants another":           {asks("\x05\x01"), false, egress.Proxy, proxy + "refused: it wants another authentication"},
-		"refuses the user":        {asks("\x05\x02\x01\x01"), false, egress.Proxy, proxy + "refused: it wants another authentication"},
-		"replies nonsense":        {replies("\x05\x00\x01\x07"), false, egress.Proxy, proxy + "does not speak SOCKS5 as it should"},
-		"says yes and hangs":      {replies("\x05\x00\x00\x01\x00\x00\x00\x00\x00\x00"), true, egress.Relay, "the endpoint did not answer in time"},
-		"says yes and talks":      {replies("\x05\x00\x00\x01\x00\x00\x00\x00\x00\x00SSH-2.0-x\r\n\r\n"), false, egress.Relay, "the endpoint's answer is not HTTP"},
+		"none":                    {"", false, safehttp.Proxy, "onion endpoint requires a Tor proxy (set ARCHON_DIDCOMM_TOR_PROXY)"},
+		"not there":               {porttest.Closed(t), false, safehttp.Proxy, proxy + "cannot be reached"},
+		"hangs":                   {listen(t, silence), true, safehttp.Proxy, proxy + "did not answer in time"},
+		"hangs after its hello":   {asks("\x05\x02"), true, safehttp.Onion, "the onion service was not reached in time"},
+		"hangs before its reply":  {replies(""), true, safehttp.Onion, "the onion service was not reached in time"},
+		"hangs amid its reply":    {replies("\x05\x00\x00\x03\xff"), true, safehttp.Onion, "the onion service was not reached in time"},
+		"hangs up":                {listen(t, func(conn net.Conn) { conn.Read(make([]byte, 64)) }), false, safehttp.Proxy, proxy + "hung up before it answered"},
+		"speaks HTTP":             {asks("HTTP/1.1 400 Bad Request\r\n\r\n"), false, safehttp.Proxy, proxy + "does not speak SOCKS5 as it should"},
+		"speaks SOCKS4":           {asks("\x00\x5a"), false, safehttp.Proxy, proxy + "does not speak SOCKS5 as it should"},
+		"takes no authentication": {asks("\x05\xff"), false, safehttp.Proxy, proxy + "refused: it wants another authentication"},
+		"wants another":           {asks("\x05\x01"), false, safehttp.Proxy, proxy + "refused: it wants another authentication"},
+		"refuses the user":        {asks("\x05\x02\x01\x01"), false, safehttp.Proxy, proxy + "refused: it wants another authentication"},
+		"replies nonsense":        {replies("\x05\x00\x01\x07"), false, safehttp.Proxy, proxy + "does not speak SOCKS5 as it should"},
+		"says yes and hangs":      {replies("\x05\x00\x00\x01\x00\x00\x00\x00\x00\x00"), true, safehttp.Relay, "the endpoint did not answer in time"},
+		"says yes and talks":      {replies("\x05\x00\x00\x01\x00\x00\x00\x00\x00\x00SSH-2.0-x\r\n\r\n"), false, safehttp.Relay, "the endpoint's answer is not HTTP"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			sendWithin := func(p egress.Timeouts) error {
-				_, err := send(t, egress.NewCourier(egress.Options{Proxy: tt.address, Onion: p}), "http://"+onionName)
+			sendWithin := func(p safehttp.Timeouts) error {
+				_, err := send(t, safehttp.NewCourier(safehttp.Options{Proxy: tt.address, Onion: p}), "http://"+onionName)
 				return err
 			}
 			var err error

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
@@ -34,9 +34,9 @@ func TestPrivateAddressesOfAPublicHostAreIgnored(t *testing.T) {
 		}
 	}()
 	resolve(t, map[string][]string{"both.example": {"127.0.0.2", "127.0.0.1"}})
-	c := egress.NewPublicCourier(egress.Options{Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Clearnet: brief}, "127.0.0.1/32")
+	c := safehttp.NewPublicCourier(safehttp.Options{Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Clearnet: brief}, "127.0.0.1/32")
 	_, err = send(t, c, "https://both.example:"+port)
-	wantFailure(t, err, egress.Host, "the endpoint's host cannot be reached")
+	wantFailure(t, err, safehttp.Host, "the endpoint's host cannot be reached")
 	if n := private.Load(); n != 0 {
 		t.Errorf("the private address was dialled %d times", n)
 	}
@@ -44,9 +44,9 @@ func TestPrivateAddressesOfAPublicHostAreIgnored(t *testing.T) {
 
 func TestFailuresAtTheRelaysOwnPublicAddressAreHidden(t *testing.T) {
 	resolve(t, map[string][]string{"home.example": {"127.0.0.3"}})
-	c := egress.NewPublicCourier(egress.Options{OwnHost: "home.example", Clearnet: brief})
+	c := safehttp.NewPublicCourier(safehttp.Options{OwnHost: "home.example", Clearnet: brief})
 	port := porttest.ClosedIPv4Port(t, "127.0.0.3")
 	wantHidden(t, c, map[string]string{"the address": fmt.Sprint("https://127.0.0.3:", port), "the name": fmt.Sprint("https://home.example:", port)})
 	_, err := send(t, c, fmt.Sprint("https://127.0.0.4:", porttest.ClosedIPv4Port(t, "127.0.0.4")))
-	wantFailure(t, err, egress.Host, "the endpoint's host refused the connection")
+	wantFailure(t, err, safehttp.Host, "the endpoint's host refused the connection")
 }

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 )
@@ -25,11 +25,11 @@ const unreachable = "no relay was reached: the endpoint's host is unknown, or in
 
 // brief ends a delivery to a private address after a second, and reports its failure after
 // 1.1 seconds.
-var brief = egress.Timeouts{Connect: time.Second, Total: time.Minute}
+var brief = safehttp.Timeouts{Connect: time.Second, Total: time.Minute}
 
 // wantHidden sends to each of the hosts at the same time. It checks that each failure has the
 // same message and does not come early. TestPrivateFailuresTakeExactlyTheSameTime shows that none is late.
-func wantHidden(t *testing.T, c *egress.Courier, endpoints map[string]string) {
+func wantHidden(t *testing.T, c *safehttp.Courier, endpoints map[string]string) {
 	t.Helper()
 	const want = 1100 * time.Millisecond
 	var g sync.WaitGroup
@@ -38,8 +38,8 @@ func wantHidden(t *testing.T, c *egress.Courier, endpoints map[string]string) {
 			start := time.Now()
 			_, err := send(t, c, endpoint)
 			took := time.Since(start)
-			f, ok := errors.AsType[*egress.Failure](err)
-			if !ok || f.Party != egress.Host || f.Message != unreachable || f.Status != 0 || f.RetryAfter != 0 || f.ByRelay {
+			f, ok := errors.AsType[*safehttp.Failure](err)
+			if !ok || f.Party != safehttp.Host || f.Message != unreachable || f.Status != 0 || f.RetryAfter != 0 || f.ByRelay {
 				t.Errorf("%s: %v (%+v), want only: %s", name, err, f, unreachable)
 			}
 			if took < want {
@@ -62,7 +62,7 @@ func TestFailuresAtPrivateAddressesLookTheSame(t *testing.T) {
 		})
 	}
 	resolve(t, map[string][]string{"nas.example": {"127.0.0.1"}})
-	c := egress.NewCourier(egress.Options{Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, TLS: ca.trust(), Clearnet: brief})
+	c := safehttp.NewCourier(safehttp.Options{Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, TLS: ca.trust(), Clearnet: brief})
 	wantHidden(t, c, map[string]string{
 		"closed port":         "https://" + porttest.Closed(t),
 		"mute":                "https://" + listen(t, silence),
@@ -81,7 +81,7 @@ func TestFailuresAtPrivateAddressesLookTheSame(t *testing.T) {
 		"a known name":        "https://nas.example:" + porttest.ClosedPort(t),
 		"an unknown name":     "https://nobody.example",
 	})
-	c = egress.NewCourier(egress.Options{Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, TLS: ca.trust(), Clearnet: patient})
+	c = safehttp.NewCourier(safehttp.Options{Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, TLS: ca.trust(), Clearnet: patient})
 	if _, err := send(t, c, answer(200, "thanks")); err != nil {
 		t.Errorf("a relay at an allowed address: %v", err)
 	}
@@ -104,7 +104,7 @@ func TestPrivateAddressesAreNotDialledByDefault(t *testing.T) {
 	} {
 		endpoints[host] = "https://" + host + ":" + port
 	}
-	wantHidden(t, egress.NewCourier(egress.Options{Clearnet: brief}), endpoints)
+	wantHidden(t, safehttp.NewCourier(safehttp.Options{Clearnet: brief}), endpoints)
 	if n := dialled.Load(); n != 0 {
 		t.Errorf("a private address was dialled %d times", n)
 	}
@@ -118,7 +118,7 @@ func TestOnlyListedPrivateAddressesAreDialled(t *testing.T) {
 	}
 	for prefix, want := range map[string]int32{"127.0.0.0/8": 1, "127.0.0.1/32": 1, "0.0.0.0/0": 1, "127.0.0.2/32": 0, "10.0.0.0/8": 0, "::/0": 0} {
 		dialled.Store(0)
-		c := egress.NewCourier(egress.Options{Private: []netip.Prefix{netip.MustParsePrefix(prefix)}, Clearnet: brief})
+		c := safehttp.NewCourier(safehttp.Options{Private: []netip.Prefix{netip.MustParsePrefix(prefix)}, Clearnet: brief})
 		wantHidden(t, c, map[string]string{prefix: "https://[::ffff:127.0.0.1]:" + port})
 		if got := dialled.Load(); got != want {
 			t.Errorf("%s: dialled %d times, want %d", prefix, got, want)
@@ -136,11 +136,11 @@ func TestAddressesOfThisMachineAreNearby(t *testing.T) {
 }
 
 func TestFailureAtAPrivateAddressIsLoggedWithItsCause(t *testing.T) {
-	c := egress.NewCourier(egress.Options{Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Clearnet: brief})
+	c := safehttp.NewCourier(safehttp.Options{Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Clearnet: brief})
 	resolve(t, nil)
 	for endpoint, want := range map[string]string{"https://" + porttest.Closed(t): "refused the connection", "https://nobody.example": "not known by that name"} {
 		_, err := send(t, c, endpoint)
-		if f, ok := errors.AsType[*egress.Failure](err); !ok || f.Cause == nil || !strings.Contains(f.Cause.Error(), want) || strings.Contains(err.Error(), "nobody.example") {
+		if f, ok := errors.AsType[*safehttp.Failure](err); !ok || f.Cause == nil || !strings.Contains(f.Cause.Error(), want) || strings.Contains(err.Error(), "nobody.example") {
 			t.Errorf("%s: %v, want the cause %q and no name", endpoint, err, want)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 )
 
 // authority is a certificate authority.
@@ -113,9 +113,9 @@ func listen(t testing.TB, talk func(net.Conn)) (address string) {
 func silence(conn net.Conn) { io.Copy(io.Discard, conn) }
 
 // send sends "sealed" to an endpoint, and returns the last answer.
-func send(t testing.TB, c *egress.Courier, to string) (answer []byte, err error) {
+func send(t testing.TB, c *safehttp.Courier, to string) (answer []byte, err error) {
 	t.Helper()
-	e, err := egress.ParseEndpoint(to)
+	e, err := safehttp.ParseEndpoint(to)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,23 +127,23 @@ func send(t testing.TB, c *egress.Courier, to string) (answer []byte, err error)
 }
 
 // sealed returns a message that accepts every answer but "<html>".
-func sealed() egress.Message {
+func sealed() safehttp.Message {
 	accept := func(_ int, answer []byte) error {
 		if string(answer) == "<html>" {
-			return &egress.Failure{Party: egress.Relay, Message: "a web page"}
+			return &safehttp.Failure{Party: safehttp.Relay, Message: "a web page"}
 		}
 		return nil
 	}
-	return egress.Message{MediaType: "application/sealed", Body: []byte("sealed"), Targets: []egress.Target{{Accept: accept}}, Progress: func(int) {}}
+	return safehttp.Message{MediaType: "application/sealed", Body: []byte("sealed"), Targets: []safehttp.Target{{Accept: accept}}, Progress: func(int) {}}
 }
 
 // wantFailure checks that err is a failure of party with that message.
-func wantFailure(t testing.TB, err error, party egress.Party, words string) *egress.Failure {
+func wantFailure(t testing.TB, err error, party safehttp.Party, words string) *safehttp.Failure {
 	t.Helper()
-	f, ok := errors.AsType[*egress.Failure](err)
+	f, ok := errors.AsType[*safehttp.Failure](err)
 	if !ok || f.Party != party || f.Message != words {
 		t.Errorf("error = %v (%+v)\nwant a failure of %s: %s", err, f, party, words)
-		return &egress.Failure{}
+		return &safehttp.Failure{}
 	}
 	return f
 }

@@ -24,7 +24,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/operator/backups"
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -203,7 +203,7 @@ func (r foundRelay) copy(ctx context.Context, copied func(bytes int64)) (io.Read
 	if r.socket != "" {
 		return control.NewBackup(ctx, r.socket, copied)
 	}
-	return appliance.StoppedBackup(ctx, r.config, copied)
+	return server.StoppedBackup(ctx, r.config, copied)
 }
 
 // saved records for holdmail status that a backup is complete.
@@ -211,7 +211,7 @@ func (r foundRelay) saved(ctx context.Context, bytes int64) (err error) {
 	if r.socket != "" {
 		err = control.BackupSaved(ctx, r.socket, bytes)
 	} else {
-		err = appliance.RecordBackup(r.config, bytes)
+		err = server.RecordBackup(r.config, bytes)
 	}
 	if err != nil {
 		return fmt.Errorf("the backup is complete, but holdmail status will not show it: %w", err)
@@ -317,7 +317,7 @@ func (b Backup) record(ctx context.Context, failure error) {
 	if errors.Is(err, fs.ErrPermission) || err == nil && relay.socket != "" && control.BackupEnded(ctx, relay.socket, run) == nil {
 		return
 	}
-	_ = appliance.RecordBackupResult(b.dataFolder(ctx, relay), run)
+	_ = server.RecordBackupResult(b.dataFolder(ctx, relay), run)
 }
 
 // dataFolder returns the data folder of a relay that is stopped, hangs, or is too old to record a result. It returns "" if

@@ -18,7 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/operator/backups"
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
 	"github.com/holdmail/holdmail/appliance/internal/operator/wholebackup"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
@@ -126,7 +126,7 @@ func (b Backup) saveWhole(ctx context.Context, found foundRelay, version cli.Ver
 	if err := errors.Join(w.NoOnionKey, w.lacks); err != nil {
 		return fmt.Errorf("the backup is saved, but it is incomplete: %w", err)
 	}
-	if err := appliance.RecordWholeBackup(relay.Config, status.Backup{Time: w.Manifest.Time, Bytes: size}, w.Manifest.Onion); err != nil {
+	if err := server.RecordWholeBackup(relay.Config, status.Backup{Time: w.Manifest.Time, Bytes: size}, w.Manifest.Onion); err != nil {
 		return fmt.Errorf("the backup is complete, but holdmail status will not show it: %w", err)
 	}
 	if b.Keep > 0 {
@@ -157,7 +157,7 @@ func (b Backup) gather(relay wholeRelay, version cli.Version) (w *wholeBackup, e
 		return nil, fmt.Errorf("a backup with these settings could not be restored: %w", relay.invalid)
 	case relay.managed && paths.Exists(relay.service.Service().DropInFile(installed.UnfinishedDropIn)):
 		return nil, errors.New("a restore is not finished: run holdmail restore again")
-	case relay.Config.Engine == "bolt" && !appliance.HasMail(relay.Config):
+	case relay.Config.Engine == "bolt" && !server.HasMail(relay.Config):
 		return nil, fmt.Errorf("there is no mail in %s: mount its disk, or start the relay once", relay.Config.DataFolder)
 	}
 	w = &wholeBackup{keys: b.keys}

@@ -16,7 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
@@ -85,7 +85,7 @@ func checkFile(ctx context.Context, file string) (err error) {
 	if err != nil {
 		return err
 	}
-	found, err := appliance.Check(ctx, settings)
+	found, err := server.Check(ctx, settings)
 	if err == nil {
 		err = report(found)
 	}
@@ -147,7 +147,7 @@ func trialSettings(folder string) (config.Config, error) {
 
 // trial starts a relay with the settings, runs the selftest against it, and stops it.
 func trial(ctx context.Context, settings config.Config) error {
-	relay, err := appliance.New(ctx, settings, slog.New(slog.DiscardHandler))
+	relay, err := server.New(ctx, settings, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return err
 	}
@@ -177,7 +177,7 @@ func (s Salvage) Run(ctx context.Context) error {
 		return err
 	}
 	lost := 0
-	done, err := appliance.Salvage(ctx, c, s.Old, s.New, func(what string) {
+	done, err := server.Salvage(ctx, c, s.Old, s.New, func(what string) {
 		lost++
 		if lost == 1 {
 			fmt.Println("cannot be read:")

@@ -14,7 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
@@ -22,7 +22,7 @@ import (
 	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/migration"
 	"github.com/holdmail/holdmail/storage/redis"
-	records "github.com/holdmail/holdmail/storage/table"
+	"github.com/holdmail/holdmail/storage/table"
 )
 
 // Migrate copies the mail of a relay to another engine.
@@ -79,7 +79,7 @@ func (m Migrate) wayBack(to place) string {
 
 // migrated is what a migration has done.
 type migrated struct {
-	appliance.MigrationResult
+	server.MigrationResult
 	counts  []storage.Tally // the kinds of record that MigrationResult does not count
 	skipped []error         // one for each damaged policy and delivery
 }
@@ -97,7 +97,7 @@ func (m Migrate) copy(ctx context.Context, c config.Config, from, to place) (r m
 	}
 	show := cli.NewProgress()
 	defer show.Clear()
-	r.MigrationResult, err = appliance.Migrate(ctx, c, appliance.Migration{
+	r.MigrationResult, err = server.Migrate(ctx, c, server.Migration{
 		From: from.Mail, To: to.Mail, RemoveSource: m.RemoveSource,
 		Progress: func(doing string, done storage.Totals) {
 			show.Line("%s: %d messages, %s", doing, done.Messages, status.Size(done.Bytes))
@@ -151,11 +151,11 @@ func explainMigration(err error) error {
 		return fmt.Errorf("%w; this much mail needs a 64-bit machine", err)
 	case errors.Is(err, storage.ErrDiskFull):
 		return fmt.Errorf("%w; free some disk space, and run this again to continue", err)
-	case errors.Is(err, records.ErrBusy):
+	case errors.Is(err, table.ErrBusy):
 		return cli.Temporary(fmt.Errorf("the mail is copied, but OpenPayload is not: %w; stop the relays there, and run this again", err))
 	case errors.Is(err, storage.ErrChanged):
 		return cli.Temporary(errors.New("the mail is moved, but other records keep changing at the source; stop the relays there, and run this again"))
-	case errors.Is(err, records.ErrInUse):
+	case errors.Is(err, table.ErrInUse):
 		return fmt.Errorf("the mail is copied, but OpenPayload is not: %w, and two directories cannot be merged", err)
 	case errors.Is(err, bolt.ErrInUse):
 		return fmt.Errorf("%w: stop the relay that uses it (%s). The source relay can keep running if you name its socket with --socket", err, installed.How().Service("stop"))
@@ -164,10 +164,10 @@ func explainMigration(err error) error {
 }
 
 // place is a Redis server or a data folder, as the user has named it.
-type place struct{ appliance.Mail }
+type place struct{ server.Mail }
 
 func placeIn(folder string) place {
-	return place{appliance.Mail{File: filepath.Join(folder, config.DatabaseName)}}
+	return place{server.Mail{File: filepath.Join(folder, config.DatabaseName)}}
 }
 
 // places returns the source and the target. The word redis means the database that holds the relay's mail. As the target
@@ -188,9 +188,9 @@ func (m Migrate) places(ctx context.Context, c config.Config) (from, to place, e
 	}
 	switch {
 	case namesSetting(m.From):
-		from.Redis, err = appliance.RedisInUse(ctx, c)
+		from.Redis, err = server.RedisInUse(ctx, c)
 	case namesSetting(m.To) && !from.isRedis():
-		to.Redis, err = appliance.RedisInUse(ctx, c)
+		to.Redis, err = server.RedisInUse(ctx, c)
 	}
 	if from.isRedis() != to.isRedis() && !namesSetting(m.From) && !namesSetting(m.To) {
 		warnOfDatabaseZero(ctx, from.Redis+to.Redis)
@@ -227,11 +227,11 @@ func shownPlace(text string) string {
 func parsePlace(text string, c config.Config) (place, error) {
 	switch {
 	case namesSetting(text):
-		return place{appliance.Mail{Redis: c.RedisURL}}, nil
+		return place{server.Mail{Redis: c.RedisURL}}, nil
 	case isURL(text) && len(redis.Warnings(text)) == 0:
-		return place{appliance.Mail{Redis: redis.WithLogin(text, c.RedisURL)}}, nil
+		return place{server.Mail{Redis: redis.WithLogin(text, c.RedisURL)}}, nil
 	case isURL(text):
-		return place{appliance.Mail{Redis: text}}, nil
+		return place{server.Mail{Redis: text}}, nil
 	}
 	info, err := os.Stat(text)
 	switch {

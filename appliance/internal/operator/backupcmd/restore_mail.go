@@ -14,7 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
 	"github.com/holdmail/holdmail/appliance/internal/relay/owners"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
@@ -72,7 +72,7 @@ func (r Restore) restoreMail(ctx context.Context, from source) (err error) {
 // prepareDatabase checks the backup, which is a database, and copies it into the data folder.
 func (s source) prepareDatabase(ctx context.Context, c config.Config) (*bolt.Restoration, error) {
 	if !s.isStream() || c.Engine != "bolt" {
-		return appliance.PrepareRestore(ctx, c, s.path)
+		return server.PrepareRestore(ctx, c, s.path)
 	}
 	scratch, err := recovery.NewScratch(c.DataFolder, 0)
 	if err != nil {
@@ -82,12 +82,12 @@ func (s source) prepareDatabase(ctx context.Context, c config.Config) (*bolt.Res
 	if _, err := io.Copy(io.MultiWriter(untilDone{ctx}, scratch), s.content); err != nil {
 		return nil, fmt.Errorf("copying the backup: %w", err)
 	}
-	return appliance.PrepareRestore(ctx, c, scratch.Path())
+	return server.PrepareRestore(ctx, c, scratch.Path())
 }
 
 // hasOwnMail reports whether a relay that is stopped has something in its database.
 func hasOwnMail(c config.Config) bool {
-	empty, err := appliance.IsEmpty(c)
+	empty, err := server.IsEmpty(c)
 	return err == nil && !empty
 }
 

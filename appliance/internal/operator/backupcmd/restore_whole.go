@@ -19,7 +19,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
 	"github.com/holdmail/holdmail/appliance/internal/operator/wholebackup"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
@@ -182,7 +182,7 @@ func (s *restoration) prepareMail(ctx context.Context) (preparedMail, error) {
 	}
 	fmt.Println("copying the mail ...")
 	had := hasOwnMail(s.Config)
-	prepared, err := appliance.PrepareRestore(ctx, s.Config, s.database.Path())
+	prepared, err := server.PrepareRestore(ctx, s.Config, s.database.Path())
 	if errors.Is(err, bolt.ErrInUse) {
 		return preparedMail{}, fmt.Errorf("%w: stop the relay first", err)
 	}
@@ -276,7 +276,7 @@ func (s *restoration) write(ctx context.Context, mail preparedMail) error {
 	}
 	carryNumbers(s.relay.Config.DataFolder, s.Config.DataFolder)
 	s.source.continueNumbers(s.Config.DataFolder, s.backup.Manifest.Number)
-	return appliance.RecordWholeBackup(s.Config, status.Backup{Time: s.backup.Manifest.Time, Bytes: s.size}, s.backup.Manifest.Onion)
+	return server.RecordWholeBackup(s.Config, status.Backup{Time: s.backup.Manifest.Time, Bytes: s.size}, s.backup.Manifest.Onion)
 }
 
 func sameStore(a, b config.Config) bool {

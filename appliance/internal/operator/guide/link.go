@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/relay/owners"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -55,7 +55,7 @@ func (d *dialogue) name(ctx context.Context, s state) error {
 // exampleLink returns the short link that a name would give the user, or "" if the user has a name or lacks a form.
 func (s state) exampleLink() string {
 	id := s.identity.id
-	links, err := appliance.ShortLinks(s.Config, id, "NAME")
+	links, err := server.ShortLinks(s.Config, id, "NAME")
 	if err != nil || !s.list.Names(id) || s.list.NameOf(id) != "" {
 		return ""
 	}
@@ -65,7 +65,7 @@ func (s state) exampleLink() string {
 // deadName returns an owner's name if it leads nowhere although the form is on, or else "".
 func (s state) deadName(owner did.ID) string {
 	name := s.list.NameOf(owner)
-	if _, err := appliance.ShortLinks(s.Config, owner, name); err == nil || s.NoForm {
+	if _, err := server.ShortLinks(s.Config, owner, name); err == nil || s.NoForm {
 		return ""
 	}
 	return name
@@ -74,7 +74,7 @@ func (s state) deadName(owner did.ID) string {
 // shortLinks returns nil unless the user has a name that leads to a form.
 func (s state) shortLinks() (links []string) {
 	if name := s.list.NameOf(s.identity.id); name != "" {
-		links, _ = appliance.ShortLinks(s.Config, s.identity.id, name) // missingForForm has the remedy
+		links, _ = server.ShortLinks(s.Config, s.identity.id, name) // missingForForm has the remedy
 	}
 	return links
 }

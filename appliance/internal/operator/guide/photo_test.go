@@ -17,7 +17,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/config"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/internal/tests/proxytest"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/readcmd"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/receiving"
@@ -114,7 +114,7 @@ func serve(t *testing.T, c config.Config) *url.URL {
 	t.Helper()
 	c.BindAddress, c.Port, c.Page, c.ControlSocket = "127.0.0.1", 0, "", ""
 	ctx, cancel := context.WithCancel(t.Context())
-	relay, err := appliance.New(ctx, c, slog.New(slog.DiscardHandler))
+	relay, err := server.New(ctx, c, slog.New(slog.DiscardHandler))
 	must(t, err)
 	var g sync.WaitGroup
 	g.Go(func() {

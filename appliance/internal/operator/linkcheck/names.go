@@ -18,7 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/relay/owners"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage/durable"
 )
@@ -43,7 +43,7 @@ type Names struct {
 	saved  time.Time       // when the list was last changed
 }
 
-// Link is an owner's short link, in the spellings that appliance.ShortLinks returns.
+// Link is an owner's short link, in the spellings that server.ShortLinks returns.
 type Link struct {
 	URLs  []string
 	owner did.ID
@@ -125,7 +125,7 @@ func (n *Names) checkName(owner did.ID, typed string) (text, advice string) {
 	case !isTaken:
 		return "/to/" + name + " is only a comment there, and no short link", "begin the comment after the DID with #/to/" + name + ", without a space after the #"
 	}
-	urls, err := appliance.ShortLinks(n.config, named, name)
+	urls, err := server.ShortLinks(n.config, named, name)
 	if err != nil {
 		return fmt.Sprintf("the short link /to/%s leads nowhere, because %s", name, terminal.Line(err.Error())),
 			fmt.Sprintf(`correct the relay's address, or move the name to a DID that has this address, such as the owner's new identity `+

@@ -24,7 +24,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
 
@@ -142,7 +142,7 @@ func (p Pull) restart(ctx context.Context) error {
 		fmt.Fprintln(os.Stderr, "restarting holdmail pull")
 		return unit.Restart(ctx)
 	}
-	if operator.Listens(p.inHome(".local/state/holdmail/" + settings.SocketName)) {
+	if localserver.Listens(p.inHome(".local/state/holdmail/" + settings.SocketName)) {
 		return errors.New("it was started by hand")
 	}
 	return nil

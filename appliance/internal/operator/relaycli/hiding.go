@@ -5,7 +5,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -25,7 +25,7 @@ func ClosedWay(t *status.Tor, dismissed doctor.Dismissed) string {
 
 // HidingWarnings says if a change of the settings ends the hiding of the relay, or closes a way in from the Internet.
 func HidingWarnings(before, after config.Config) (all []string) {
-	was, is := appliance.TorOf(before), appliance.TorOf(after)
+	was, is := server.TorOf(before), server.TorOf(after)
 	// A relay with a remedy shows its IP address in some calls, and still keeps it apart from the onion name elsewhere.
 	if was.HidesIP && !is.HidesIP || MeansToHide(was) && !MeansToHide(is) {
 		all = append(all, "this change ends the hiding: the relay no longer hides its IP address, because "+cmp.Or(is.ShowsIP, "it has no onion address"))

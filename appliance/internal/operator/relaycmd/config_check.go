@@ -19,7 +19,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/operator/linkcheck"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
 	"github.com/holdmail/holdmail/appliance/internal/relay/owners"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -60,7 +60,7 @@ func (c configCheck) Run(ctx context.Context) error {
 // checkClosedWay adds a warning if the relay refuses or would refuse the Internet against its settings, unless it has
 // that dismissed. It is no problem of the file, because the owner may want it so.
 func checkClosedWay(ctx context.Context, relay installed.Relay, loaded *config.Loaded) {
-	tor := appliance.TorOf(loaded.Config)
+	tor := server.TorOf(loaded.Config)
 	running, _ := relaycli.AskRelay(ctx, relay.Sockets(), control.Status) // a stopped relay cannot report its dismissals
 	if tor.ClosedWay == "" && running.Tor != nil {                        // its environment may have settings that the file lacks
 		tor = *running.Tor
@@ -120,7 +120,7 @@ func checkNamedFile(c config.Config, path string) error {
 // warning if the old store cannot be read, or if the new one has mail, which may be a copy.
 func checkRestartKeepsMail(ctx context.Context, loaded *config.Loaded) {
 	after := loaded.Config
-	before, changed := appliance.LastStore(after)
+	before, changed := server.LastStore(after)
 	if !changed || sameDatabase(ctx, before, after) {
 		return
 	}
@@ -132,7 +132,7 @@ func checkRestartKeepsMail(ctx context.Context, loaded *config.Loaded) {
 	if !kept {
 		return
 	}
-	if empty, err := appliance.IsEmpty(after); err == nil && !empty {
+	if empty, err := server.IsEmpty(after); err == nil && !empty {
 		loaded.Warnings = append(loaded.Warnings, change+", and mail that was not copied stays behind")
 		return
 	}
@@ -141,8 +141,8 @@ func checkRestartKeepsMail(ctx context.Context, loaded *config.Loaded) {
 
 // keepsMail reports whether a store is known not to be empty. It asks the relay that has the store open.
 func keepsMail(ctx context.Context, c config.Config) (bool, error) {
-	empty, err := appliance.IsEmpty(c)
-	if !errors.Is(err, appliance.ErrInUse) {
+	empty, err := server.IsEmpty(c)
+	if !errors.Is(err, server.ErrInUse) {
 		return err == nil && !empty, err
 	}
 	s, errAsk := control.Status(ctx, c.ControlSocket)

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/clock"
@@ -29,7 +29,7 @@ func TestConfigCheckNamesTheMailThatARestartWouldLeave(t *testing.T) {
 		return loaded
 	}
 	old := check("old").Config
-	relay, err := appliance.New(t.Context(), old, slog.New(slog.DiscardHandler))
+	relay, err := server.New(t.Context(), old, slog.New(slog.DiscardHandler))
 	must(err)
 	must(relay.Close())
 	if got := check("new").Problems; got != nil {

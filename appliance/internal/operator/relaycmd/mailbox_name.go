@@ -10,7 +10,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/relay/owners"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 )
 
 // naming is what mailbox allow --name is about to do.
@@ -41,7 +41,7 @@ func (a mailboxAllow) planName(ids []string) (n *naming, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if n.links, err = appliance.ShortLinks(loaded.Config, n.owner, n.name); err != nil {
+	if n.links, err = server.ShortLinks(loaded.Config, n.owner, n.name); err != nil {
 		return nil, fmt.Errorf("the link would have no form, because %w: see docs/messages.md#the-form", err)
 	}
 	return n, nil

@@ -10,7 +10,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 )
 
 // SetUpAlerts makes a relay post its problems to a URL. It changes nothing unless the URL accepts a test.
@@ -39,7 +39,7 @@ func testAlert(ctx context.Context, relay installed.Relay, after config.Loaded) 
 	if err := after.Export(); err != nil { // the relay trusts the authorities that its file names
 		return err
 	}
-	if err := appliance.SendTestAlert(ctx, withWayOut(ctx, relay, after.Config)); err != nil {
+	if err := server.SendTestAlert(ctx, withWayOut(ctx, relay, after.Config)); err != nil {
 		return fmt.Errorf("sending a test alert: %w; nothing was changed: see docs/alerts.md", err)
 	}
 	fmt.Println("ok    the URL has accepted a test alert: check that it has reached you")

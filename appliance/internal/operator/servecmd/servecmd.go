@@ -1,4 +1,4 @@
-// Package servecmd is the command serve: it reads the settings, and runs the relay of package appliance.
+// Package servecmd is the command serve: it reads the settings, and runs the relay of package server.
 package servecmd
 
 import (
@@ -18,7 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/systemd"
 )
@@ -38,7 +38,7 @@ func (s Serve) Run(ctx context.Context, version cli.Version) error {
 	if s.AfterStop {
 		return s.afterStop(ctx)
 	}
-	var relay *appliance.Appliance
+	var relay *server.Appliance
 	var c config.Config
 	start := func() (err error) {
 		relay, c, err = s.start(ctx, version)
@@ -46,7 +46,7 @@ func (s Serve) Run(ctx context.Context, version cli.Version) error {
 	}
 	err := start()
 	if err != nil {
-		err = appliance.AlertFailedStart(ctx, c, newLog(c), err, start)
+		err = server.AlertFailedStart(ctx, c, newLog(c), err, start)
 	}
 	if relay == nil {
 		return err
@@ -68,7 +68,7 @@ func newLog(c config.Config) *slog.Logger {
 }
 
 // start opens the relay, and returns the settings as far as it has read them. If ctx ends, it returns no relay and no error.
-func (s Serve) start(ctx context.Context, version cli.Version) (*appliance.Appliance, config.Config, error) {
+func (s Serve) start(ctx context.Context, version cli.Version) (*server.Appliance, config.Config, error) {
 	loaded, err := s.load()
 	c := loaded.Config
 	c.Installation = s.installation()
@@ -85,7 +85,7 @@ func (s Serve) start(ctx context.Context, version cli.Version) (*appliance.Appli
 	for _, w := range warnings {
 		log.Warn(w)
 	}
-	relay, err := appliance.New(ctx, c, log)
+	relay, err := server.New(ctx, c, log)
 	if ctx.Err() != nil && relay == nil {
 		log.Info("holdmail was stopped while it started")
 		return nil, c, nil
@@ -126,12 +126,12 @@ func (s Serve) afterStop(ctx context.Context) error {
 	loaded, _ := s.load() // the valid settings are enough
 	c := loaded.Config
 	c.Installation = s.installation()
-	return appliance.AlertFailedStart(ctx, c, newLog(c), fmt.Errorf("the disk with %s is not mounted, or cannot be written", c.DataFolder), nil)
+	return server.AlertFailedStart(ctx, c, newLog(c), fmt.Errorf("the disk with %s is not mounted, or cannot be written", c.DataFolder), nil)
 }
 
 // load reads the settings. A named file must exist, unless systemd runs the relay.
 func (s Serve) load() (config.Loaded, error) {
-	sources := config.Sources{Flags: s.Flags, Environ: os.Environ(), IsEmpty: appliance.IsEmpty}
+	sources := config.Sources{Flags: s.Flags, Environ: os.Environ(), IsEmpty: server.IsEmpty}
 	managed := systemd.Managed() || s.AfterStop
 	var readErr error
 	if s.EnvFile == "" && !managed {

@@ -13,7 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
@@ -39,8 +39,8 @@ func findSource(user *account) (found *source, err error) {
 		s.loaded, s.invalid = s.relay.Load()
 		if paths.Exists(s.relay.File) || s.relay.HasService() {
 			found = s
-		} else if !paths.Exists(s.relay.File+retiredSuffix) && appliance.HasMail(s.loaded.Config) {
-			if empty, _ := appliance.IsEmpty(s.loaded.Config); !empty { // a database in use is not empty
+		} else if !paths.Exists(s.relay.File+retiredSuffix) && server.HasMail(s.loaded.Config) {
+			if empty, _ := server.IsEmpty(s.loaded.Config); !empty { // a database in use is not empty
 				found = s
 			}
 		}
@@ -61,7 +61,7 @@ func (s *source) plan(ctx context.Context, asService bool) (recovery.Plan, error
 	if dropIn, err := dropInWithSettings(s.relay.Service()); err != nil || dropIn != "" {
 		return recovery.Plan{}, errors.Join(err, fmt.Errorf("%s has settings: move them into %s", dropIn, s.relay.File))
 	}
-	if last, changed := appliance.LastStore(c); changed {
+	if last, changed := server.LastStore(c); changed {
 		return recovery.Plan{}, fmt.Errorf("its settings name %s, but it last kept its mail in %s: see holdmail doctor", c.Store(), last.Store())
 	}
 	if _, err := os.Stat(c.DataFolder); err != nil && c.DataFolder != c.StateFolder {
@@ -82,7 +82,7 @@ func (s *source) checkRunning(ctx context.Context, asService bool) error {
 	c := s.loaded.Config
 	now, err := control.Status(ctx, c.ControlSocket)
 	switch {
-	case err != nil && asService && c.Engine == "bolt" && !appliance.HasMail(c):
+	case err != nil && asService && c.Engine == "bolt" && !server.HasMail(c):
 		return fmt.Errorf("it is running, but its mail is not in %s: set HOLDMAIL_DATA in %s", c.DataFolder, s.relay.File)
 	case err != nil:
 		return nil

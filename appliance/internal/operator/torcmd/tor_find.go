@@ -19,7 +19,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
 	"github.com/holdmail/holdmail/appliance/internal/operator/torhost"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
@@ -48,7 +48,7 @@ func findAmong(ctx context.Context, tors []localtor.Tor, relay config.Config, di
 	named.OnionName = cmp.Or(relay.OnionName, "future.onion") // Tor is about to create it
 	var sites []*Site
 	for _, tor := range tors {
-		s := &Site{tor: tor, relay: relay, meansToHide: relaycli.MeansToHide(appliance.TorOf(named))}
+		s := &Site{tor: tor, relay: relay, meansToHide: relaycli.MeansToHide(server.TorOf(named))}
 		s.ask(ctx)
 		s.dir = cmp.Or(dir, s.folderOfName(), s.blockDir, s.DefaultFolder())
 		if s.folderOfName() != "" {

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox/parts"
 )
@@ -35,7 +35,7 @@ func RouteLabels(h http.Header) mailbox.Labels {
 
 // LabelsAt reports whether the relay with these endpoints takes envelopes at to: at one of them, or below it
 // for archives or for a persona. It returns what the path says about an envelope.
-func LabelsAt(own []egress.Endpoint, to egress.Endpoint) (l mailbox.Labels, ok bool) {
+func LabelsAt(own []safehttp.Endpoint, to safehttp.Endpoint) (l mailbox.Labels, ok bool) {
 	for _, e := range own {
 		path, below := strings.CutPrefix(to.Path, e.Path)
 		if !below || e.Below(path) != to {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
 )
@@ -14,7 +14,7 @@ import (
 // agent is a Courier whose relay gives one answer, with the status 202 at its endpoint.
 type agent struct{ answer, recipient string }
 
-func (a *agent) Send(_ context.Context, _ egress.Endpoint, m egress.Message) error {
+func (a *agent) Send(_ context.Context, _ safehttp.Endpoint, m safehttp.Message) error {
 	a.recipient = m.Header().Get(RecipientHeader)
 	return m.Targets[1].Accept(202, []byte(a.answer))
 }
@@ -42,7 +42,7 @@ func TestAStoredEnvelopeIsDeliveredOnlyOnEvidenceForItsRecipient(t *testing.T) {
 			packed := `{"protected":"e30","ciphertext":"x","recipients":[{"header":{"kid":"` + strings.Join(tt.to, `#1"}},{"header":{"kid":"`) + `#2"}}]}`
 			relay, confirmed := &agent{answer: tt.answer}, false
 			s := &Service{Courier: relay, Slots: NewSlots(1, Memory{Budget: membudget.NewBudget(1 << 20), PerClient: 1 << 20})}
-			err := s.Send(t.Context(), egress.Endpoint{Scheme: "https", Host: "next.example", Port: 443},
+			err := s.Send(t.Context(), safehttp.Endpoint{Scheme: "https", Host: "next.example", Port: 443},
 				Stored{Size: int64(len(packed)), Body: strings.NewReader(packed), Recipient: tt.to[0], Confirmed: func() { confirmed = true }})
 			if !errors.Is(err, tt.want) || confirmed != tt.confirmed || relay.recipient != mailbox.ShortName(tt.to[0]) || len(relay.recipient) > 512 {
 				t.Errorf("Send for %q = %v, confirmed %t; want %v, %t", relay.recipient, err, confirmed, tt.want, tt.confirmed)

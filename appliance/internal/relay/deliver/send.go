@@ -13,7 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/holdmail/holdmail/appliance/internal/network/posting"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 )
 
@@ -26,11 +26,11 @@ const (
 // The zero value is empty. It is safe for concurrent use.
 type directEndpoints struct {
 	mu    sync.Mutex // guards since
-	since map[egress.Endpoint]time.Time
+	since map[safehttp.Endpoint]time.Time
 }
 
 // has reports whether to is remembered.
-func (d *directEndpoints) has(to egress.Endpoint) bool {
+func (d *directEndpoints) has(to safehttp.Endpoint) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	since, ok := d.since[to]
@@ -38,11 +38,11 @@ func (d *directEndpoints) has(to egress.Endpoint) bool {
 }
 
 // add remembers to. If there are too many endpoints, it forgets any other.
-func (d *directEndpoints) add(to egress.Endpoint) {
+func (d *directEndpoints) add(to safehttp.Endpoint) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.since == nil {
-		d.since = map[egress.Endpoint]time.Time{}
+		d.since = map[safehttp.Endpoint]time.Time{}
 	}
 	for other := range d.since {
 		if len(d.since) < maxDirect {
@@ -54,7 +54,7 @@ func (d *directEndpoints) add(to egress.Endpoint) {
 }
 
 // remove forgets to.
-func (d *directEndpoints) remove(to egress.Endpoint) {
+func (d *directEndpoints) remove(to safehttp.Endpoint) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.since, to)
@@ -67,7 +67,7 @@ type exchange struct {
 	direct  bool // the endpoint itself has taken the envelope
 }
 
-// choose follows the rule of package posting. It is for egress.Message.Choose.
+// choose follows the rule of package posting. It is for safehttp.Message.Choose.
 func (x *exchange) choose(post func(posting.Path) posting.Answer) error {
 	r, err := posting.Send(x.first, post)
 	if errors.Is(err, posting.ErrUnconfirmed) {
@@ -79,8 +79,8 @@ func (x *exchange) choose(post func(posting.Path) posting.Answer) error {
 
 // strictTargets accept only a list of ids, or a 202 without a page or an error at the endpoint itself. They are for
 // policies, which give up the copy here, and for private hosts, where any program that answers with JSON would show itself.
-func (x *exchange) strictTargets() []egress.Target {
-	targets := []egress.Target{
+func (x *exchange) strictTargets() []safehttp.Target {
+	targets := []safehttp.Target{
 		{Path: string(posting.Messages), Accept: func(_ int, answer []byte) (err error) {
 			x.direct = false
 			x.receipt, err = parseReceipt(answer)
@@ -104,7 +104,7 @@ func (x *exchange) strictTargets() []egress.Target {
 // send posts an envelope to the relay at an endpoint, and returns its answer. It posts below
 // the endpoint first, unless that relay is known to take envelopes at the endpoint itself, as
 // standard DIDComm agents do. With strict, every host is held to the strict targets.
-func (s *Service) send(ctx context.Context, to egress.Endpoint, m egress.Message, strict bool) (receipt, error) {
+func (s *Service) send(ctx context.Context, to safehttp.Endpoint, m safehttp.Message, strict bool) (receipt, error) {
 	x := exchange{first: posting.Messages}
 	if s.direct.has(to) {
 		x.first = posting.Endpoint
@@ -141,7 +141,7 @@ func parseReceipt(answer []byte) (r receipt, err error) {
 }
 
 func errNotRelay() error {
-	return &egress.Failure{Party: egress.Relay, Message: "the endpoint's answer is not a relay's"}
+	return &safehttp.Failure{Party: safehttp.Relay, Message: "the endpoint's answer is not a relay's"}
 }
 
 // messageIDs omits what does not look like an id. The endpoint may be a service in the network of this relay, and its

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/network/posting"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 )
 
 const (
@@ -87,13 +87,13 @@ func TestFewRelaysAreRemembered(t *testing.T) {
 // chooser is a courier at a public address, whose endpoint answers like Veramo.
 type chooser struct{ courier }
 
-func (c *chooser) Send(ctx context.Context, to egress.Endpoint, m egress.Message) error {
+func (c *chooser) Send(ctx context.Context, to safehttp.Endpoint, m safehttp.Message) error {
 	if m.Choose == nil {
 		return c.courier.Send(ctx, to, m)
 	}
 	return m.Choose(func(path posting.Path) posting.Answer {
 		if string(path) != c.path {
-			return posting.Answer{Status: 404, Err: &egress.Failure{Party: egress.Relay, Status: 404}}
+			return posting.Answer{Status: 404, Err: &safehttp.Failure{Party: safehttp.Relay, Status: 404}}
 		}
 		return posting.Answer{Status: c.status, Body: []byte(c.answer)}
 	})
@@ -105,8 +105,8 @@ func TestAPolicyNeedsMoreEvidenceThanADelivery(t *testing.T) {
 	if _, err := s.Deliver(t.Context(), itself, []byte("sealed")); err != nil {
 		t.Errorf("Deliver = %v, want success", err)
 	}
-	to, _ := egress.ParseEndpoint(itself)
-	if err := s.Send(t.Context(), to, outbound.Stored{Size: 6, Body: strings.NewReader("sealed")}); err == nil {
+	to, _ := safehttp.ParseEndpoint(itself)
+	if err := s.Send(t.Context(), to, deliver.Stored{Size: 6, Body: strings.NewReader("sealed")}); err == nil {
 		t.Error("Send has succeeded, so the copy here would be given up")
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/ratelimit/quota"
 )
@@ -23,9 +23,9 @@ type result struct {
 	took time.Duration
 }
 
-// deliver starts a delivery and returns a channel for its result. It returns when the
+// deliverTo starts a delivery and returns a channel for its result. It returns when the
 // delivery runs or waits.
-func deliver(t *testing.T, s *outbound.Service, size int, limits ...quota.Limit) chan result {
+func deliverTo(t *testing.T, s *deliver.Service, size int, limits ...quota.Limit) chan result {
 	t.Helper()
 	done, start := make(chan result, 1), time.Now()
 	go func() {
@@ -47,7 +47,7 @@ func wantResult(t *testing.T, name string, done chan result, want error, after t
 // finish ends one held delivery with success.
 func (c *courier) finish() { c.done <- struct{}{}; synctest.Wait() }
 
-func holding(max int) (*outbound.Service, *courier) {
+func holding(max int) (*deliver.Service, *courier) {
 	s, _, c := newService(max)
 	c.hold = true
 	return s, c
@@ -56,8 +56,8 @@ func holding(max int) (*outbound.Service, *courier) {
 func TestDeliveriesWaitForASlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, c := holding(1)
-		first := deliver(t, s, 1, client("ann"))
-		second := deliver(t, s, 1, client("bob"))
+		first := deliverTo(t, s, 1, client("ann"))
+		second := deliverTo(t, s, 1, client("bob"))
 		time.Sleep(3 * time.Second)
 		c.finish()
 		wantResult(t, "the first", first, nil, 3*time.Second)
@@ -71,7 +71,7 @@ func TestOneClientMayUseFreeSlotsAboveItsLimit(t *testing.T) {
 		s, c := holding(16)
 		var all []chan result
 		for range 10 {
-			all = append(all, deliver(t, s, 1, client("ann")))
+			all = append(all, deliverTo(t, s, 1, client("ann")))
 		}
 		for range 8 { // half of the slots
 			c.finish()
@@ -89,11 +89,11 @@ func TestASlowDeliveryMakesWayForAnotherClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, c := holding(3)
 		c.speed = 1000
-		honest := deliver(t, s, 1, client("bob"))
+		honest := deliverTo(t, s, 1, client("bob"))
 		c.speed = 1
-		mute := []chan result{deliver(t, s, 1, client("eve")), deliver(t, s, 1, client("eve"))}
+		mute := []chan result{deliverTo(t, s, 1, client("eve")), deliverTo(t, s, 1, client("eve"))}
 		time.Sleep(2 * time.Second)
-		waiting := deliver(t, s, 1, client("ann"))
+		waiting := deliverTo(t, s, 1, client("ann"))
 		time.Sleep(3 * time.Second) // the mute deliveries are five seconds old
 		synctest.Wait()
 		select {
@@ -118,10 +118,10 @@ func TestASlowDeliveryMakesWayForAnotherClient(t *testing.T) {
 func TestAnOldDeliveryOfAModestClientContinues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, c := holding(3)
-		modest := deliver(t, s, 1, client("bob"))
+		modest := deliverTo(t, s, 1, client("bob"))
 		time.Sleep(time.Second)
-		mute := []chan result{deliver(t, s, 1, client("eve")), deliver(t, s, 1, client("eve"))}
-		waiting := deliver(t, s, 1, client("ann"))
+		mute := []chan result{deliverTo(t, s, 1, client("eve")), deliverTo(t, s, 1, client("eve"))}
+		waiting := deliverTo(t, s, 1, client("ann"))
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
 		for range 3 {
@@ -129,7 +129,7 @@ func TestAnOldDeliveryOfAModestClientContinues(t *testing.T) {
 		}
 		wantResult(t, "the modest one", modest, nil, 6*time.Second)
 		wantResult(t, "the one that waited", waiting, nil, 5*time.Second)
-		if a, b := <-mute[0], <-mute[1]; errors.Is(a.err, outbound.ErrBusy) == errors.Is(b.err, outbound.ErrBusy) {
+		if a, b := <-mute[0], <-mute[1]; errors.Is(a.err, deliver.ErrBusy) == errors.Is(b.err, deliver.ErrBusy) {
 			t.Errorf("the mute ones: %v, %v; want one of them ended", a.err, b.err)
 		}
 	})
@@ -138,9 +138,9 @@ func TestAnOldDeliveryOfAModestClientContinues(t *testing.T) {
 func TestClientsThatCannotBeToldApartAreNotOneClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, c := holding(1)
-		mute := deliver(t, s, 1)
-		honest := deliver(t, s, 1)
-		wantResult(t, "the mute one", mute, outbound.ErrBusy, 5*time.Second)
+		mute := deliverTo(t, s, 1)
+		honest := deliverTo(t, s, 1)
+		wantResult(t, "the mute one", mute, deliver.ErrBusy, 5*time.Second)
 		c.finish()
 		wantResult(t, "the honest one", honest, nil, 5*time.Second)
 	})
@@ -148,7 +148,7 @@ func TestClientsThatCannotBeToldApartAreNotOneClient(t *testing.T) {
 
 func wantBusy(t *testing.T, got result) {
 	t.Helper()
-	if !errors.Is(got.err, outbound.ErrBusy) {
+	if !errors.Is(got.err, deliver.ErrBusy) {
 		t.Errorf("%v, want ErrBusy", got.err)
 	}
 }
@@ -156,9 +156,9 @@ func wantBusy(t *testing.T, got result) {
 func TestSlowDeliveriesContinueWhileSlotsAreFree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, c := holding(3)
-		slow := deliver(t, s, 1, client("ann"))
+		slow := deliverTo(t, s, 1, client("ann"))
 		time.Sleep(time.Minute)
-		quick := deliver(t, s, 1, client("bob"))
+		quick := deliverTo(t, s, 1, client("bob"))
 		c.finish()
 		c.finish()
 		wantResult(t, "the slow one", slow, nil, time.Minute)
@@ -170,9 +170,9 @@ func TestSlowDeliveriesContinueWhileSlotsAreFree(t *testing.T) {
 func TestDeliveriesOfOneClientDoNotEndEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, c := holding(2)
-		running := []chan result{deliver(t, s, 1, client("ann")), deliver(t, s, 1, client("ann"))}
+		running := []chan result{deliverTo(t, s, 1, client("ann")), deliverTo(t, s, 1, client("ann"))}
 		time.Sleep(time.Second)
-		third := deliver(t, s, 1, client("ann"))
+		third := deliverTo(t, s, 1, client("ann"))
 		time.Sleep(8 * time.Second)
 		c.finish()
 		c.finish()
@@ -188,8 +188,8 @@ func TestDeliveriesOfOneClientDoNotEndEachOther(t *testing.T) {
 func TestADeliveryEndsAnotherOfItsClientBeforeItIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, c := holding(2)
-		mute := []chan result{deliver(t, s, 1, client("shared")), deliver(t, s, 1, client("shared"))}
-		honest := deliver(t, s, 1, client("shared"))
+		mute := []chan result{deliverTo(t, s, 1, client("shared")), deliverTo(t, s, 1, client("shared"))}
+		honest := deliverTo(t, s, 1, client("shared"))
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
 		c.finish()
@@ -197,7 +197,7 @@ func TestADeliveryEndsAnotherOfItsClientBeforeItIsRefused(t *testing.T) {
 		wantResult(t, "the honest one", honest, nil, 10*time.Second)
 		busy := 0
 		for _, done := range mute {
-			if errors.Is((<-done).err, outbound.ErrBusy) {
+			if errors.Is((<-done).err, deliver.ErrBusy) {
 				busy++
 			}
 		}
@@ -210,11 +210,11 @@ func TestADeliveryEndsAnotherOfItsClientBeforeItIsRefused(t *testing.T) {
 func TestADeliveryIsRefusedAfterTenSeconds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, c := holding(1)
-		first, second, last := deliver(t, s, 1, client("ann")), deliver(t, s, 1, client("ann")), deliver(t, s, 1, client("ann"))
+		first, second, last := deliverTo(t, s, 1, client("ann")), deliverTo(t, s, 1, client("ann")), deliverTo(t, s, 1, client("ann"))
 		time.Sleep(6 * time.Second)
 		c.finish()
 		wantResult(t, "the first", first, nil, 6*time.Second)
-		wantResult(t, "the last", last, outbound.ErrBusy, 10*time.Second) // the second one is four seconds old
+		wantResult(t, "the last", last, deliver.ErrBusy, 10*time.Second) // the second one is four seconds old
 		c.finish()
 		wantResult(t, "the second", second, nil, 10*time.Second)
 	})
@@ -223,10 +223,10 @@ func TestADeliveryIsRefusedAfterTenSeconds(t *testing.T) {
 func TestTheQueueIsSharedFairly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, c := holding(1)
-		running := deliver(t, s, 1, client("eve"))
-		queued := []chan result{deliver(t, s, 1, client("eve")), deliver(t, s, 1, client("eve"))} // the queue is full
-		honest := deliver(t, s, 1, client("ann"))
-		wantResult(t, "the last one of eve", queued[1], outbound.ErrBusy, 0)
+		running := deliverTo(t, s, 1, client("eve"))
+		queued := []chan result{deliverTo(t, s, 1, client("eve")), deliverTo(t, s, 1, client("eve"))} // the queue is full
+		honest := deliverTo(t, s, 1, client("ann"))
+		wantResult(t, "the last one of eve", queued[1], deliver.ErrBusy, 0)
 		c.finish()
 		wantResult(t, "the first one of eve", running, nil, 0)
 		c.finish()
@@ -240,15 +240,15 @@ func TestMemoryOfDeliveriesIsLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, c := holding(9)
 		large := memory/2 - memory/32
-		mute := deliver(t, s, large, client("eve"))
-		wantResult(t, "a second large one of eve", deliver(t, s, large, client("eve")), outbound.ErrBusy, 0)
-		wantResult(t, "one above all limits", deliver(t, s, memory, client("bob")), outbound.ErrBusy, 0)
+		mute := deliverTo(t, s, large, client("eve"))
+		wantResult(t, "a second large one of eve", deliverTo(t, s, large, client("eve")), deliver.ErrBusy, 0)
+		wantResult(t, "one above all limits", deliverTo(t, s, memory, client("bob")), deliver.ErrBusy, 0)
 		c.speed = 1000
-		small := deliver(t, s, 1, client("eve")) // some memory is kept for small envelopes
-		other := deliver(t, s, large/4, client("bob"))
+		small := deliverTo(t, s, 1, client("eve")) // some memory is kept for small envelopes
+		other := deliverTo(t, s, large/4, client("bob"))
 		time.Sleep(5 * time.Second)
-		honest := deliver(t, s, large, client("ann"))
-		wantResult(t, "the slow large one", mute, outbound.ErrBusy, 5*time.Second)
+		honest := deliverTo(t, s, large, client("ann"))
+		wantResult(t, "the slow large one", mute, deliver.ErrBusy, 5*time.Second)
 		for range 3 {
 			c.finish()
 		}
@@ -270,18 +270,18 @@ func TestSlotsAndMemoryAreFreedAfterEachDelivery(t *testing.T) {
 func TestCloseCancelsDeliveries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := holding(1)
-		running, waiting := deliver(t, s, 1), deliver(t, s, 1)
+		running, waiting := deliverTo(t, s, 1), deliverTo(t, s, 1)
 		s.Slots.Close()
-		wantResult(t, "in progress", running, outbound.ErrStopping, 0)
-		wantResult(t, "waiting", waiting, outbound.ErrStopping, 0)
-		wantResult(t, "after Close", deliver(t, s, 1), outbound.ErrStopping, 0)
+		wantResult(t, "in progress", running, deliver.ErrStopping, 0)
+		wantResult(t, "waiting", waiting, deliver.ErrStopping, 0)
+		wantResult(t, "after Close", deliverTo(t, s, 1), deliver.ErrStopping, 0)
 	})
 }
 
 // relays is a Courier whose endpoints answer after the time that their host names, or never.
 type relays struct{}
 
-func (relays) Send(ctx context.Context, to egress.Endpoint, m egress.Message) error {
+func (relays) Send(ctx context.Context, to safehttp.Endpoint, m safehttp.Message) error {
 	m.Progress(3000) // the TLS handshake and an envelope
 	var answered <-chan time.Time
 	if d, err := time.ParseDuration(to.Host); err == nil {

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/ratelimit/quota"
 	"github.com/holdmail/holdmail/storage"
 
@@ -89,16 +89,16 @@ type switched struct {
 	sent atomic.Int64
 }
 
-func (s *switched) Send(_ context.Context, _ egress.Endpoint, e outbound.Stored, _ ...quota.Limit) error {
+func (s *switched) Send(_ context.Context, _ safehttp.Endpoint, e deliver.Stored, _ ...quota.Limit) error {
 	if !s.up.Load() {
-		return &egress.Failure{Party: egress.Host, Message: "down"}
+		return &safehttp.Failure{Party: safehttp.Host, Message: "down"}
 	}
 	s.sent.Add(1)
 	_, err := e.Body.WriteTo(io.Discard)
 	return err
 }
 
-func (*switched) Load(context.Context, outbound.Stored, func([]byte) error, ...quota.Limit) error {
+func (*switched) Load(context.Context, deliver.Stored, func([]byte) error, ...quota.Limit) error {
 	return errors.New("nothing returns to a mailbox")
 }
 

@@ -15,9 +15,9 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/network/posting"
 	"github.com/holdmail/holdmail/appliance/internal/network/resolve"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -40,11 +40,11 @@ type failure struct {
 
 // failureOf judges the error of a try.
 func failureOf(err error) failure {
-	f, ok := errors.AsType[*egress.Failure](err)
+	f, ok := errors.AsType[*safehttp.Failure](err)
 	switch {
-	case errors.Is(err, outbound.ErrSlow):
+	case errors.Is(err, deliver.ErrSlow):
 		return failure{reason: err.Error(), backoff: rejectedBackoff, silent: true}
-	case errors.Is(err, outbound.ErrUnconfirmed), errors.Is(err, errSentBack), errors.Is(err, errMayReturn):
+	case errors.Is(err, deliver.ErrUnconfirmed), errors.Is(err, errSentBack), errors.Is(err, errMayReturn):
 		return failure{reason: err.Error(), final: true, unconfirmed: true}
 	case errors.Is(err, ErrNoRoute):
 		return failure{reason: err.Error(), final: true}
@@ -58,7 +58,7 @@ func failureOf(err error) failure {
 		return failure{reason: reasonNoRoomForPart, final: true, working: true}
 	case f.Status != 0:
 		return failure{reason: f.Message, final: verdict.Of(f.Status, f.ByRelay, f.RetryAfter).Ends(), backoff: rejectedBackoff, retryAfter: f.RetryAfter}
-	case f.Party == egress.Relay:
+	case f.Party == safehttp.Relay:
 		return failure{reason: f.Message, backoff: rejectedBackoff, silent: true} // the cause may be the size of this envelope
 	}
 	return failure{reason: f.Message, allMailboxes: true, backoff: unreachableBackoff}
@@ -68,12 +68,12 @@ func failureOf(err error) failure {
 // its message, so that has no address.
 func lookupFailure(err error) error {
 	message := err.Error()
-	if f, ok := errors.AsType[*egress.Failure](err); ok {
+	if f, ok := errors.AsType[*safehttp.Failure](err); ok {
 		message = f.Message
 	} else if errors.Is(err, resolve.ErrUnreachable) {
 		message = "the service cannot be looked up now"
 	}
-	return &egress.Failure{Party: egress.Name, Message: message, Cause: err}
+	return &safehttp.Failure{Party: safehttp.Name, Message: message, Cause: err}
 }
 
 const (

@@ -14,14 +14,14 @@ import (
 
 	"github.com/google/uuid"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/ratelimit/quota"
 )
 
 // holdmail status shows the reason to people, and cuts long ones.
 func TestTheReasonOfAFailedLookupIsShort(t *testing.T) {
-	down := &egress.Failure{Message: "the endpoint's host refused the connection", Cause: errors.New("dial tcp 192.0.2.1:443: connection refused")}
+	down := &safehttp.Failure{Message: "the endpoint's host refused the connection", Cause: errors.New("dial tcp 192.0.2.1:443: connection refused")}
 	for _, tt := range []struct {
 		err  error
 		want string
@@ -58,7 +58,7 @@ type failsOnce struct {
 	failure error
 }
 
-func (f *failsOnce) Send(ctx context.Context, to egress.Endpoint, e outbound.Stored, limits ...quota.Limit) error {
+func (f *failsOnce) Send(ctx context.Context, to safehttp.Endpoint, e deliver.Stored, limits ...quota.Limit) error {
 	if err := f.failure; err != nil {
 		f.failure = nil
 		return err
@@ -74,12 +74,12 @@ func failureAt(t *testing.T, h http.HandlerFunc) error {
 	server.Listener = socksListener{server.Listener}
 	server.Start()
 	defer server.Close()
-	to, err := egress.ParseEndpoint("http://p4ok4vrjjwqgb5ygu6udij3x6fdpmhwmtdmicvmxd2aqaxff5xzyqoqd.onion")
+	to, err := safehttp.ParseEndpoint("http://p4ok4vrjjwqgb5ygu6udij3x6fdpmhwmtdmicvmxd2aqaxff5xzyqoqd.onion")
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := egress.NewCourier(egress.Options{Proxy: server.Listener.Addr().String()})
-	err = c.Send(t.Context(), to, egress.Message{Progress: func(int) {}, Targets: []egress.Target{{Accept: func(int, []byte) error { return nil }}}})
+	c := safehttp.NewCourier(safehttp.Options{Proxy: server.Listener.Addr().String()})
+	err = c.Send(t.Context(), to, safehttp.Message{Progress: func(int) {}, Targets: []safehttp.Target{{Accept: func(int, []byte) error { return nil }}}})
 	if err == nil {
 		t.Fatal("the relay accepted the envelope, want a refusal")
 	}

@@ -20,8 +20,8 @@ import (
 	"sync"
 	"time"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/services"
 	"github.com/holdmail/holdmail/appliance/internal/relay/losses/tally"
 	"github.com/holdmail/holdmail/appliance/policy"
@@ -76,10 +76,10 @@ type Directory interface {
 	Locate(ctx context.Context, t policy.Target, step string) (services.Place, error)
 }
 
-// Sender is the part of outbound.Service that this package calls.
+// Sender is the part of deliver.Service that this package calls.
 type Sender interface {
-	Send(ctx context.Context, to egress.Endpoint, e outbound.Stored, limits ...quota.Limit) error
-	Load(ctx context.Context, e outbound.Stored, use func(packed []byte) error, limits ...quota.Limit) error
+	Send(ctx context.Context, to safehttp.Endpoint, e deliver.Stored, limits ...quota.Limit) error
+	Load(ctx context.Context, e deliver.Stored, use func(packed []byte) error, limits ...quota.Limit) error
 }
 
 // ErrPaused is for a Sender that has sent a part of an envelope, and goes on with the rest when it is called again.

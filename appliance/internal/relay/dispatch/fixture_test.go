@@ -20,9 +20,9 @@ import (
 
 	"github.com/google/uuid"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/services"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/appliance/policy"
@@ -168,7 +168,7 @@ func (w *world) open() {
 	if w.wrapStore != nil {
 		store = w.wrapStore(store)
 	}
-	var sender Sender = &outbound.Service{Courier: courier{w.client}, Slots: outbound.NewSlots(slots, outbound.Memory{Budget: membudget.NewBudget(8 << 20), PerClient: 4 << 20})}
+	var sender Sender = &deliver.Service{Courier: courier{w.client}, Slots: deliver.NewSlots(slots, deliver.Memory{Budget: membudget.NewBudget(8 << 20), PerClient: 4 << 20})}
 	if w.wrapSend != nil {
 		sender = w.wrapSend(sender)
 	}
@@ -227,15 +227,15 @@ func (w *world) Locate(_ context.Context, t policy.Target, _ string) (services.P
 	if !ok {
 		return services.Place{}, errors.New("no such relay")
 	}
-	to, err := egress.ParseEndpoint("https://" + o.address)
-	return services.Place{Endpoints: []egress.Endpoint{to}}, err
+	to, err := safehttp.ParseEndpoint("https://" + o.address)
+	return services.Place{Endpoints: []safehttp.Endpoint{to}}, err
 }
 
-// courier is an outbound.Courier that treats addresses on loopback as public. An egress.Courier hides
+// courier is an deliver.Courier that treats addresses on loopback as public. An safehttp.Courier hides
 // what they answer.
 type courier struct{ client *http.Client }
 
-func (c courier) Send(ctx context.Context, to egress.Endpoint, m egress.Message) error {
+func (c courier) Send(ctx context.Context, to safehttp.Endpoint, m safehttp.Message) error {
 	var last error
 	for _, target := range m.Targets {
 		r, err := http.NewRequestWithContext(ctx, http.MethodPost, to.Below(target.Path).String(), strings.NewReader(string(m.Body)))
@@ -249,16 +249,16 @@ func (c courier) Send(ctx context.Context, to egress.Endpoint, m egress.Message)
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case err != nil && strings.Contains(err.Error(), "refused"):
-			return &egress.Failure{Party: egress.Host, Message: "the endpoint's host refused the connection"}
+			return &safehttp.Failure{Party: safehttp.Host, Message: "the endpoint's host refused the connection"}
 		case err != nil:
-			return &egress.Failure{Party: egress.Relay, Message: "the endpoint hung up before its answer was whole"}
+			return &safehttp.Failure{Party: safehttp.Relay, Message: "the endpoint hung up before its answer was whole"}
 		}
 		answer, _ := io.ReadAll(res.Body)
 		res.Body.Close()
 		if res.StatusCode/100 == 2 {
 			return target.Accept(res.StatusCode, answer)
 		}
-		last = &egress.Failure{Party: egress.Relay, Status: res.StatusCode, ByRelay: verdict.IsByRelay(res.StatusCode, answer), Message: fmt.Sprintf("the endpoint answered %d", res.StatusCode)}
+		last = &safehttp.Failure{Party: safehttp.Relay, Status: res.StatusCode, ByRelay: verdict.IsByRelay(res.StatusCode, answer), Message: fmt.Sprintf("the endpoint answered %d", res.StatusCode)}
 		if res.StatusCode != http.StatusNotFound {
 			break
 		}

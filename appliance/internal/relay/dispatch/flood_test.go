@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/network/posting"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/services"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/appliance/policy"
@@ -21,16 +21,16 @@ import (
 	"github.com/holdmail/holdmail/ratelimit/quota"
 )
 
-// network is an outbound.Courier. Relays whose names begin with "mute" never answer.
+// network is an deliver.Courier. Relays whose names begin with "mute" never answer.
 type network struct{ answered atomic.Int64 }
 
-func (n *network) Send(ctx context.Context, to egress.Endpoint, m egress.Message) error {
+func (n *network) Send(ctx context.Context, to safehttp.Endpoint, m safehttp.Message) error {
 	m.Progress(3000)
 	if strings.HasPrefix(to.Host, "mute") {
 		ctx, cancel := context.WithTimeout(ctx, time.Minute)
 		defer cancel()
 		<-ctx.Done()
-		return &egress.Failure{Party: egress.Relay, Message: "the endpoint did not answer in time"}
+		return &safehttp.Failure{Party: safehttp.Relay, Message: "the endpoint did not answer in time"}
 	}
 	time.Sleep(300 * time.Millisecond)
 	n.answered.Add(1)
@@ -41,8 +41,8 @@ func (n *network) Send(ctx context.Context, to egress.Endpoint, m egress.Message
 type hosts struct{ *world }
 
 func (hosts) Locate(_ context.Context, t policy.Target, _ string) (services.Place, error) {
-	to, err := egress.ParseEndpoint("https://" + strings.TrimPrefix(t.ServiceDID, "did:web:"))
-	return services.Place{Endpoints: []egress.Endpoint{to}}, err
+	to, err := safehttp.ParseEndpoint("https://" + strings.TrimPrefix(t.ServiceDID, "did:web:"))
+	return services.Place{Endpoints: []safehttp.Endpoint{to}}, err
 }
 
 // Owners who work with senders name relays that hang. Mail for others must leave soon all the same.
@@ -60,9 +60,9 @@ func TestRelaysThatHangDoNotStopMail(t *testing.T) {
 	w.setPlan(ann, forwardTo("fast"), nil)
 	synctest.Test(t, func(t *testing.T) {
 		n := new(network)
-		slots := outbound.NewSlots(slots, outbound.Memory{Budget: membudget.NewBudget(8 << 20), PerClient: 4 << 20})
+		slots := deliver.NewSlots(slots, deliver.Memory{Budget: membudget.NewBudget(8 << 20), PerClient: 4 << 20})
 		o := w.service.Options
-		o.Sender, o.Directory, o.RouteTimeout = &outbound.Service{Courier: n, Slots: slots}, hosts{w}, 30*time.Minute
+		o.Sender, o.Directory, o.RouteTimeout = &deliver.Service{Courier: n, Slots: slots}, hosts{w}, 30*time.Minute
 		w.service = New(o)
 		ctx, cancel := context.WithCancel(t.Context())
 		go w.service.Run(ctx)
@@ -159,7 +159,7 @@ func TestAServerThatAcceptsNothingGetsFewEnvelopesOfManySizes(t *testing.T) {
 // endless is a Sender that never finishes, like one with a long set of chunks.
 type endless struct{ Sender }
 
-func (endless) Send(ctx context.Context, _ egress.Endpoint, _ outbound.Stored, _ ...quota.Limit) error {
+func (endless) Send(ctx context.Context, _ safehttp.Endpoint, _ deliver.Stored, _ ...quota.Limit) error {
 	<-ctx.Done()
 	return ctx.Err()
 }
@@ -176,9 +176,9 @@ func TestAnotherProtocolLeavesQueuesAndWorkersForMail(t *testing.T) {
 	w.setPlan(ann, forwardTo("fast"), nil)
 	synctest.Test(t, func(t *testing.T) {
 		n := new(network)
-		slots := outbound.NewSlots(slots, outbound.Memory{Budget: membudget.NewBudget(8 << 20), PerClient: 4 << 20})
+		slots := deliver.NewSlots(slots, deliver.Memory{Budget: membudget.NewBudget(8 << 20), PerClient: 4 << 20})
 		o := w.service.Options
-		o.Sender, o.Directory = &outbound.Service{Courier: n, Slots: slots}, hosts{w}
+		o.Sender, o.Directory = &deliver.Service{Courier: n, Slots: slots}, hosts{w}
 		o.Others = []Outbox{{Notes: guest.store.Mailbox(), Directory: hosts{guest}, Sender: endless{}}}
 		s := New(o)
 		go s.Run(t.Context())
@@ -191,22 +191,22 @@ func TestAnotherProtocolLeavesQueuesAndWorkersForMail(t *testing.T) {
 	})
 }
 
-// fullFriend is an outbound.Courier for a relay that has no room for parts, and reads ten envelopes in a minute.
+// fullFriend is an deliver.Courier for a relay that has no room for parts, and reads ten envelopes in a minute.
 type fullFriend struct {
 	minute, read int64
 	accepted     atomic.Int64
 }
 
-func (f *fullFriend) Send(_ context.Context, _ egress.Endpoint, m egress.Message) error {
+func (f *fullFriend) Send(_ context.Context, _ safehttp.Endpoint, m safehttp.Message) error {
 	if minute := time.Now().Unix() / 60; minute != f.minute {
 		f.minute, f.read = minute, 0
 	}
 	f.read++
 	switch {
 	case f.read > 10:
-		return &egress.Failure{Party: egress.Relay, Status: http.StatusTooManyRequests, ByRelay: true, Message: "the endpoint answered 429"}
+		return &safehttp.Failure{Party: safehttp.Relay, Status: http.StatusTooManyRequests, ByRelay: true, Message: "the endpoint answered 429"}
 	case strings.HasPrefix(string(m.Body), "part"):
-		return &egress.Failure{Party: egress.Relay, Status: http.StatusRequestEntityTooLarge, ByRelay: true, Limit: posting.Limit{Name: posting.Space}}
+		return &safehttp.Failure{Party: safehttp.Relay, Status: http.StatusRequestEntityTooLarge, ByRelay: true, Limit: posting.Limit{Name: posting.Space}}
 	}
 	f.accepted.Add(1)
 	return m.Targets[0].Accept(http.StatusOK, []byte(`{"ids":["1"]}`))
@@ -218,9 +218,9 @@ func TestTheBackoffDoesNotGrowWhileARelayRefusesParts(t *testing.T) {
 	w.setPlan(ann, copyTo("friend"), nil)
 	synctest.Test(t, func(t *testing.T) {
 		friend := new(fullFriend)
-		slots := outbound.NewSlots(slots, outbound.Memory{Budget: membudget.NewBudget(8 << 20), PerClient: 4 << 20})
+		slots := deliver.NewSlots(slots, deliver.Memory{Budget: membudget.NewBudget(8 << 20), PerClient: 4 << 20})
 		o := w.service.Options
-		o.Sender, o.Directory = &outbound.Service{Courier: friend, Slots: slots}, hosts{w}
+		o.Sender, o.Directory = &deliver.Service{Courier: friend, Slots: slots}, hosts{w}
 		w.service = New(o)
 		for i := range 70 {
 			w.deposit(ann, fmt.Sprintf("part %02d", i), mailbox.Labels{})

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"testing"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/ratelimit/quota"
@@ -77,11 +77,11 @@ type fusedSender struct {
 	*fuse
 }
 
-func (s fusedSender) Send(ctx context.Context, to egress.Endpoint, e outbound.Stored, limits ...quota.Limit) error {
+func (s fusedSender) Send(ctx context.Context, to safehttp.Endpoint, e deliver.Stored, limits ...quota.Limit) error {
 	return s.during(func() error { return s.Sender.Send(ctx, to, e, limits...) })
 }
 
-func (s fusedSender) Load(ctx context.Context, e outbound.Stored, use func([]byte) error, limits ...quota.Limit) error {
+func (s fusedSender) Load(ctx context.Context, e deliver.Stored, use func([]byte) error, limits ...quota.Limit) error {
 	return s.during(func() error { return s.Sender.Load(ctx, e, use, limits...) })
 }
 

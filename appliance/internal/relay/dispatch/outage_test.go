@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/ratelimit/quota"
@@ -277,7 +277,7 @@ type outage struct {
 	requests int
 }
 
-func (o *outage) Send(ctx context.Context, to egress.Endpoint, e outbound.Stored, _ ...quota.Limit) error {
+func (o *outage) Send(ctx context.Context, to safehttp.Endpoint, e deliver.Stored, _ ...quota.Limit) error {
 	var body strings.Builder
 	if _, err := e.Body.WriteTo(&body); err != nil {
 		return err
@@ -297,19 +297,19 @@ func (o *outage) Send(ctx context.Context, to egress.Endpoint, e outbound.Stored
 	switch answer {
 	case 0, slow, crawls:
 	case down, masked:
-		return &egress.Failure{Party: egress.Host, Message: "down"}
+		return &safehttp.Failure{Party: safehttp.Host, Message: "down"}
 	case hangs:
-		return &egress.Failure{Party: egress.Relay, Message: "no answer"}
+		return &safehttp.Failure{Party: safehttp.Relay, Message: "no answer"}
 	case denied:
-		return &egress.Failure{Party: egress.Relay, Status: http.StatusForbidden, Message: "denied"}
+		return &safehttp.Failure{Party: safehttp.Relay, Status: http.StatusForbidden, Message: "denied"}
 	case full:
-		return &egress.Failure{Party: egress.Relay, Status: http.StatusTooManyRequests, Message: "full", RetryAfter: 5 * time.Second}
+		return &safehttp.Failure{Party: safehttp.Relay, Status: http.StatusTooManyRequests, Message: "full", RetryAfter: 5 * time.Second}
 	case broken:
-		return &egress.Failure{Party: egress.Relay, Status: http.StatusInternalServerError, Message: "broken", RetryAfter: 5 * time.Second}
+		return &safehttp.Failure{Party: safehttp.Relay, Status: http.StatusInternalServerError, Message: "broken", RetryAfter: 5 * time.Second}
 	case busy:
-		return &egress.Failure{Party: egress.Relay, Status: http.StatusTooManyRequests, Message: "busy", RetryAfter: time.Hour}
+		return &safehttp.Failure{Party: safehttp.Relay, Status: http.StatusTooManyRequests, Message: "busy", RetryAfter: time.Hour}
 	default:
-		return &egress.Failure{Party: egress.Relay, Status: answer, ByRelay: true, Message: fmt.Sprint("answered ", answer)}
+		return &safehttp.Failure{Party: safehttp.Relay, Status: answer, ByRelay: true, Message: fmt.Sprint("answered ", answer)}
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()

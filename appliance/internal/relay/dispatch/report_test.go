@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/losses/tally"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/appliance/policy"
@@ -28,15 +28,15 @@ type friend struct {
 	status atomic.Int64
 }
 
-func (f *friend) Send(_ context.Context, _ egress.Endpoint, e outbound.Stored, _ ...quota.Limit) error {
+func (f *friend) Send(_ context.Context, _ safehttp.Endpoint, e deliver.Stored, _ ...quota.Limit) error {
 	switch code := int(f.status.Load()); code {
 	case 0:
-		return &egress.Failure{Party: egress.Host, Message: "down"}
+		return &safehttp.Failure{Party: safehttp.Host, Message: "down"}
 	case http.StatusOK:
 		e.Confirm()
 		return nil
 	default:
-		return &egress.Failure{Party: egress.Relay, Status: code, ByRelay: true, Message: fmt.Sprint("answered ", code)}
+		return &safehttp.Failure{Party: safehttp.Relay, Status: code, ByRelay: true, Message: fmt.Sprint("answered ", code)}
 	}
 }
 

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/ratelimit/quota"
@@ -65,10 +65,10 @@ func TestAForwardedEnvelopeSaysHowLongItMayLiveAndItsTag(t *testing.T) {
 	w.eventually("it is sent", w.sent(ann))
 	wantBodies(t, "the mailbox", w.bodies(ann))
 	h := w.others["new"].headers[0]
-	if left, err := strconv.Atoi(h.Get(outbound.TTLHeader)); err != nil || left < 590 || left > 600 {
-		t.Errorf("%s: %s, want almost 600", outbound.TTLHeader, h.Get(outbound.TTLHeader))
+	if left, err := strconv.Atoi(h.Get(deliver.TTLHeader)); err != nil || left < 590 || left > 600 {
+		t.Errorf("%s: %s, want almost 600", deliver.TTLHeader, h.Get(deliver.TTLHeader))
 	}
-	if h.Get(outbound.ForwardedHeader) != "1" || h.Get(outbound.TagHeader) != "50%25%20tax" || h.Get("Content-Type") != "application/didcomm-encrypted+json" {
+	if h.Get(deliver.ForwardedHeader) != "1" || h.Get(deliver.TagHeader) != "50%25%20tax" || h.Get("Content-Type") != "application/didcomm-encrypted+json" {
 		t.Errorf("headers %v", h)
 	}
 }
@@ -289,13 +289,13 @@ func heap() int64 {
 // every failure looks like that.
 type partial struct{ Sender }
 
-func (p partial) Send(ctx context.Context, to egress.Endpoint, e outbound.Stored, limits ...quota.Limit) error {
+func (p partial) Send(ctx context.Context, to safehttp.Endpoint, e deliver.Stored, limits ...quota.Limit) error {
 	var body strings.Builder
 	if _, err := e.Body.WriteTo(&body); err != nil {
 		return err
 	}
 	if body.String() == "bad" {
-		return &egress.Failure{Party: egress.Host, Message: "no relay was reached"}
+		return &safehttp.Failure{Party: safehttp.Host, Message: "no relay was reached"}
 	}
 	e.Body = strings.NewReader(body.String())
 	return p.Sender.Send(ctx, to, e, limits...)

@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"time"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox/parts"
 	"github.com/holdmail/holdmail/appliance/policy"
@@ -53,14 +53,14 @@ func (s *Service) send(ctx context.Context, d delivery) error {
 
 // post sends an envelope to the relay at one of the endpoints. It tries the next one only if the last one
 // has not answered. It reports whether that relay has confirmed the recipient, as holdmail does.
-func (s *Service) post(ctx context.Context, d delivery, endpoints []egress.Endpoint) (confirmed bool, err error) {
-	e := outbound.Stored{
+func (s *Service) post(ctx context.Context, d delivery, endpoints []safehttp.Endpoint) (confirmed bool, err error) {
+	e := deliver.Stored{
 		ID: d.ID, Size: d.Size, Body: d.Body, Header: d.header, Recipient: d.Mailbox,
 		Archive: d.target().archives(), Copy: d.target().Type != policy.Forward, Confirmed: func() { confirmed = true },
 	}
 	for _, to := range endpoints[:min(len(endpoints), maxEndpoints)] {
 		err = d.queue.outbox.Sender.Send(ctx, to, e, s.limits(d)...)
-		if f, ok := errors.AsType[*egress.Failure](err); !ok || f.Status != 0 {
+		if f, ok := errors.AsType[*safehttp.Failure](err); !ok || f.Status != 0 {
 			break
 		}
 	}
@@ -71,13 +71,13 @@ func (s *Service) post(ctx context.Context, d delivery, endpoints []egress.Endpo
 // outlive the one here, so the time until the expiry is rounded down, and is a second less for the way.
 func (d delivery) header() http.Header {
 	h := http.Header{}
-	h.Set(outbound.ForwardedHeader, "1")
-	h.Set(outbound.TTLHeader, strconv.FormatInt(max(int64(time.Until(d.expires)/time.Second)-1, 1), 10))
+	h.Set(deliver.ForwardedHeader, "1")
+	h.Set(deliver.TTLHeader, strconv.FormatInt(max(int64(time.Until(d.expires)/time.Second)-1, 1), 10))
 	if d.target().Type != policy.Forward && !d.isExtra() {
 		h.Set(parts.NeededHeader, "1")
 	}
 	if d.Tag != "" {
-		h.Set(outbound.TagHeader, url.PathEscape(d.Tag))
+		h.Set(deliver.TagHeader, url.PathEscape(d.Tag))
 	}
 	return h
 }
@@ -93,7 +93,7 @@ func (s *Service) limits(d delivery) []quota.Limit {
 
 // place stores an envelope in the mailbox or in the archive here, unless it is there already.
 func (s *Service) place(ctx context.Context, d delivery, where service) error {
-	return d.queue.outbox.Sender.Load(ctx, outbound.Stored{Size: d.Size, Body: d.Body}, func(packed []byte) error {
+	return d.queue.outbox.Sender.Load(ctx, deliver.Stored{Size: d.Size, Body: d.Body}, func(packed []byte) error {
 		stored := false
 		result := func(p *plan) {
 			stored = p.has(where)

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -119,7 +119,7 @@ func (s *Service) attempt(ctx context.Context, d delivery) outcome {
 	return s.attemptNow(ctx, now)
 }
 
-var errTooSlow = &egress.Failure{Party: egress.Relay, Message: "the endpoint did not answer in time"}
+var errTooSlow = &safehttp.Failure{Party: safehttp.Relay, Message: "the endpoint did not answer in time"}
 
 func (s *Service) attemptNow(ctx context.Context, d delivery) outcome {
 	start := time.Now()

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	queue "github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
+	"github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload/parcel"
 	"github.com/holdmail/holdmail/storage"
@@ -54,7 +54,7 @@ func (s Stores) watched(c config.Config) Stores {
 	if s.Ordinary != nil {
 		s.Ordinary = watchedOrdinary{s.Ordinary, a, c.MessageTTL}
 	}
-	s.Webhooks = func(computer storage.Computer) (queue.Store, queue.Registry) {
+	s.Webhooks = func(computer storage.Computer) (hookqueue.Store, hookqueue.Registry) {
 		store, registry := webhooks(computer)
 		return watchedQueue{store, a, c.Webhook.TTL}, registry
 	}
@@ -93,7 +93,7 @@ func (m watchedOrdinary) AddUnlessPolicy(ctx context.Context, e storage.Envelope
 }
 
 type watchedQueue struct {
-	queue.Store
+	hookqueue.Store
 	arrivals *arrivals
 	ttl      time.Duration
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/hang"
-	queue "github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
+	"github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
 	"github.com/holdmail/holdmail/appliance/internal/relay/losses"
 	"github.com/holdmail/holdmail/appliance/internal/relay/receipts"
 	"github.com/holdmail/holdmail/storage"
@@ -49,7 +49,7 @@ func boltStores(s *bolt.Store) Stores {
 		Challenges:    s.Challenges(),
 		Rows:          s.Rows(),
 		Receipts:      receipts.OfFile(s.Rows(), position),
-		Webhooks:      func(c storage.Computer) (queue.Store, queue.Registry) { return s.Hooks().Of(c), nil },
+		Webhooks:      func(c storage.Computer) (hookqueue.Store, hookqueue.Registry) { return s.Hooks().Of(c), nil },
 		RemoveExpired: both(s.Mailbox().RemoveExpired, s.Hooks().RemoveExpired),
 		Figures:       s,
 		Now:           s.Now,
@@ -82,7 +82,7 @@ func redisStores(s *redis.Store) Stores {
 		Challenges: s.Challenges(),
 		Rows:       s.Rows(),
 		Receipts:   receipts.OfServer(s.Rows(), s.RunID),
-		Webhooks: func(c storage.Computer) (queue.Store, queue.Registry) {
+		Webhooks: func(c storage.Computer) (hookqueue.Store, hookqueue.Registry) {
 			return s.Hooks().Of(c), s.Hooks().Of(c).Registry()
 		},
 		RemoveExpired: both(s.Mailbox().RemoveExpired, s.Hooks().RemoveExpired),

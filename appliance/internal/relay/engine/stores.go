@@ -15,7 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/relay/api/didcomm"
 	"github.com/holdmail/holdmail/appliance/internal/relay/auth"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch"
-	queue "github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
+	"github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/appliance/internal/relay/receipts"
 	"github.com/holdmail/holdmail/storage"
@@ -30,9 +30,9 @@ type Stores struct {
 	Ordinary      mailbox.Ordinary // nil for an engine without a server
 	Challenges    auth.Challenges
 	Rows          storage.Rows
-	ParcelRows    storage.Rows                                         // the same rows, for the messages of OpenPayload
-	Webhooks      func(storage.Computer) (queue.Store, queue.Registry) // the registry is nil for an engine that serves one relay
-	RemoveExpired func(context.Context) error                          // removes expired mail and webhook deliveries
+	ParcelRows    storage.Rows                                                 // the same rows, for the messages of OpenPayload
+	Webhooks      func(storage.Computer) (hookqueue.Store, hookqueue.Registry) // the registry is nil for an engine that serves one relay
+	RemoveExpired func(context.Context) error                                  // removes expired mail and webhook deliveries
 	Receipts      *receipts.Book
 	Figures       Reporter
 	File          Copier           // nil for an engine without a file

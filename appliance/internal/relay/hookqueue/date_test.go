@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	queue "github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
+	"github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/clock"
@@ -35,20 +35,20 @@ func TestAClockThatIsFarBehindTheLastPollDatesNoDelivery(t *testing.T) {
 			}
 			defer store.Close()
 			start := func() testQueue {
-				s, err := queue.Open(t.Context(), queue.Options{Store: store.Hooks(), Rows: store.Rows(), Sealer: noSealer{}, MaxPolls: 1})
+				s, err := hookqueue.Open(t.Context(), hookqueue.Options{Store: store.Hooks(), Rows: store.Rows(), Sealer: noSealer{}, MaxPolls: 1})
 				if err != nil {
 					t.Fatal(err)
 				}
 				return testQueue{s, t}
 			}
-			if _, err := start().Next(t.Context(), queue.Poll{Time: tt.polled}); err != nil {
+			if _, err := start().Next(t.Context(), hookqueue.Poll{Time: tt.polled}); err != nil {
 				t.Fatal(err)
 			}
 			q := start()
 			_, err = q.Deliver(t.Context(), sms, []byte("x"))
 			switch got := q.next(); {
 			case tt.want.IsZero():
-				if !errors.Is(err, queue.ErrClock) || len(got) > 0 {
+				if !errors.Is(err, hookqueue.ErrClock) || len(got) > 0 {
 					t.Errorf("Deliver: %v, and %d are stored; want ErrClock and none", err, len(got))
 				}
 			case len(got) != 1 || !got[0].Received.Equal(tt.want):

@@ -9,23 +9,23 @@ import (
 	"testing/synctest"
 	"time"
 
-	queue "github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
+	"github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
 	"github.com/holdmail/holdmail/storage"
 )
 
 func TestDigestIsThatOfTheSortedSet(t *testing.T) {
 	want := sha256.Sum256(slices.Concat(sms[:], git[:]))
-	if got := queue.DigestOf([]storage.Hook{git, sms, git}); got != want {
+	if got := hookqueue.DigestOf([]storage.Hook{git, sms, git}); got != want {
 		t.Errorf("digest %x, want %x", got, want)
 	}
-	if got, want := queue.DigestOf(nil), sha256.Sum256(nil); got != want {
+	if got, want := hookqueue.DigestOf(nil), sha256.Sum256(nil); got != want {
 		t.Errorf("digest of no hooks %x, want %x", got, want)
 	}
 }
 
 // watchedStore counts how often the hooks are read, and fails that with err.
 type watchedStore struct {
-	queue.Store
+	hookqueue.Store
 	reads int
 	err   error
 }
@@ -42,15 +42,15 @@ func queueWithHook(t *testing.T) (testQueue, *watchedStore) {
 	t.Helper()
 	store := &watchedStore{Store: newStore(t)}
 	q := newQueue(t, store)
-	if err := q.Register(t.Context(), []queue.Registration{{Hook: sms}}); err != nil {
+	if err := q.Register(t.Context(), []hookqueue.Registration{{Hook: sms}}); err != nil {
 		t.Fatal(err)
 	}
 	store.reads = 0
 	return q, store
 }
 
-func expecting(hooks ...storage.Hook) queue.Poll {
-	return queue.Poll{Max: queue.MaxBatch, Wait: 25 * time.Second, Hooks: new(queue.DigestOf(hooks))}
+func expecting(hooks ...storage.Hook) hookqueue.Poll {
+	return hookqueue.Poll{Max: hookqueue.MaxBatch, Wait: 25 * time.Second, Hooks: new(hookqueue.DigestOf(hooks))}
 }
 
 func TestPollThatExpectsOtherHooksEndsAtOnce(t *testing.T) {
@@ -60,8 +60,8 @@ func TestPollThatExpectsOtherHooksEndsAtOnce(t *testing.T) {
 		began := time.Now()
 		for _, want := range [][]string{{"kept"}, nil} {
 			batch, err := q.Next(t.Context(), expecting(sms, git))
-			if !errors.Is(err, queue.ErrOtherHooks) || time.Since(began) != 0 {
-				t.Errorf("Next = %v after %v, want %v at once", err, time.Since(began), queue.ErrOtherHooks)
+			if !errors.Is(err, hookqueue.ErrOtherHooks) || time.Since(began) != 0 {
+				t.Errorf("Next = %v after %v, want %v at once", err, time.Since(began), hookqueue.ErrOtherHooks)
 			}
 			q.want(batch, want...)
 		}
@@ -77,8 +77,8 @@ func TestWaitingPollNoticesLostHooks(t *testing.T) {
 			}
 		})
 		began := time.Now()
-		if _, err := q.Next(t.Context(), expecting(sms)); !errors.Is(err, queue.ErrOtherHooks) || time.Since(began) != 10*time.Second {
-			t.Errorf("Next = %v after %v, want %v at the next look", err, time.Since(began), queue.ErrOtherHooks)
+		if _, err := q.Next(t.Context(), expecting(sms)); !errors.Is(err, hookqueue.ErrOtherHooks) || time.Since(began) != 10*time.Second {
+			t.Errorf("Next = %v after %v, want %v at the next look", err, time.Since(began), hookqueue.ErrOtherHooks)
 		}
 	})
 }
@@ -108,7 +108,7 @@ func TestHooksThatAnotherRelayHasRegisteredCountAtOnce(t *testing.T) {
 			if err := store.Register(t.Context(), []storage.Hook{hook}); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := q.Next(t.Context(), queue.Poll{Hooks: expecting(hook).Hooks}); err != nil {
+			if _, err := q.Next(t.Context(), hookqueue.Poll{Hooks: expecting(hook).Hooks}); err != nil {
 				t.Errorf("Next = %v, want nil", err)
 			}
 		}

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	queue "github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
+	"github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/clock"
@@ -28,7 +28,7 @@ func newRelay(t *testing.T, server *redistest.Server, messages bool) testQueue {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { store.Close() })
-	s, err := queue.Open(t.Context(), queue.Options{
+	s, err := hookqueue.Open(t.Context(), hookqueue.Options{
 		Store: store.Hooks(), Sealer: noSealer{}, MaxLive: 100, MaxPolls: 16, Topic: "webhooks", Registry: store.Hooks().Registry(), Peers: store.Peers(),
 	})
 	if err != nil {
@@ -49,20 +49,20 @@ func newRelays(t *testing.T, messages bool) (a, b, c testQueue) {
 	server := redistest.New(t, "--appendonly", "no")
 	server.Start(t)
 	a, b, c = newRelay(t, server, messages), newRelay(t, server, messages), newRelay(t, server, messages)
-	if err := a.Register(t.Context(), []queue.Registration{{Hook: sms}}); err != nil {
+	if err := a.Register(t.Context(), []hookqueue.Registration{{Hook: sms}}); err != nil {
 		t.Fatal(err)
 	}
 	return a, b, c
 }
 
 // keepPolling polls until the test ends, and passes on what it leases.
-func (q testQueue) keepPolling(t *testing.T) <-chan queue.Leased {
-	leased := make(chan queue.Leased, 1000)
+func (q testQueue) keepPolling(t *testing.T) <-chan hookqueue.Leased {
+	leased := make(chan hookqueue.Leased, 1000)
 	ctx, cancel := context.WithCancel(context.Background())
 	var g sync.WaitGroup
 	g.Go(func() {
 		for ctx.Err() == nil {
-			batch, err := q.Next(ctx, queue.Poll{Max: queue.MaxBatch, Wait: time.Minute})
+			batch, err := q.Next(ctx, hookqueue.Poll{Max: hookqueue.MaxBatch, Wait: time.Minute})
 			if err != nil && ctx.Err() == nil {
 				t.Error(err)
 				return
@@ -80,7 +80,7 @@ func (q testQueue) keepPolling(t *testing.T) <-chan queue.Leased {
 func TestAnswerReachesASenderAtAnotherRelay(t *testing.T) {
 	a, b, c := newRelays(t, true)
 	leased := a.keepPolling(t)
-	var answer *queue.PendingAnswer
+	var answer *hookqueue.PendingAnswer
 	for tries := 0; answer == nil; tries++ { // until the second relay has heard of the poll
 		if tries == 3000 {
 			t.Fatal("the sender does not wait although the home computer polls")
@@ -105,11 +105,11 @@ func TestRegistrationEndsAPollAtAnotherRelay(t *testing.T) {
 	a, b, _ := newRelays(t, true)
 	ended := make(chan error, 1)
 	go func() {
-		_, err := a.Next(t.Context(), queue.Poll{Max: 1, Wait: time.Hour})
+		_, err := a.Next(t.Context(), hookqueue.Poll{Max: 1, Wait: time.Hour})
 		ended <- err
 	}()
 	for tries := 0; len(ended) == 0; tries++ { // until the poll has begun, and the first relay listens
-		if err := b.Register(t.Context(), []queue.Registration{{Hook: sms}}); err != nil || tries == 1000 {
+		if err := b.Register(t.Context(), []hookqueue.Registration{{Hook: sms}}); err != nil || tries == 1000 {
 			t.Fatalf("the poll goes on after %d registrations: %v", tries, err)
 		}
 		time.Sleep(10 * time.Millisecond)
@@ -122,7 +122,7 @@ func TestRegistrationEndsAPollAtAnotherRelay(t *testing.T) {
 func TestRelaysShareHooks(t *testing.T) {
 	a, b, c := newRelays(t, false)
 	for _, hook := range []storage.Hook{git, sms} {
-		if err := a.Register(t.Context(), []queue.Registration{{Hook: hook}}); err != nil {
+		if err := a.Register(t.Context(), []hookqueue.Registration{{Hook: hook}}); err != nil {
 			t.Fatal(err)
 		}
 		for _, relay := range []testQueue{a, b, c} {
@@ -149,7 +149,7 @@ func TestRelaysShareLeases(t *testing.T) {
 	again := c.next()
 	c.want(again, "2")
 	a.Release(first[:1]) // it is gone
-	if err := b.Register(t.Context(), []queue.Registration{{Hook: sms}}); err != nil {
+	if err := b.Register(t.Context(), []hookqueue.Registration{{Hook: sms}}); err != nil {
 		t.Fatal(err)
 	}
 	last := a.next()
@@ -162,7 +162,7 @@ func TestRelaysShareLeases(t *testing.T) {
 func TestEachDeliveryIsLeasedAtOneRelay(t *testing.T) {
 	a, b, c := newRelays(t, true)
 	relays, total := []testQueue{a, b, c}, 90
-	all := make(chan queue.Leased, 10*total)
+	all := make(chan hookqueue.Leased, 10*total)
 	for _, q := range relays {
 		leased := q.keepPolling(t)
 		go func() {

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	queue "github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
+	"github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
 	"github.com/holdmail/holdmail/appliance/webhook"
 )
 
@@ -43,7 +43,7 @@ func atOneAndTwoRelays(t *testing.T, story func(t *testing.T, home, senders test
 		synctest.Test(t, func(t *testing.T) {
 			store, there, back := newStore(t), make(chan []byte, 100), make(chan []byte, 100)
 			open := func(peers wire) testQueue {
-				s, err := queue.Open(t.Context(), queue.Options{Store: store, Sealer: noSealer{}, MaxLive: 2, MaxPolls: 16, Peers: peers})
+				s, err := hookqueue.Open(t.Context(), hookqueue.Options{Store: store, Sealer: noSealer{}, MaxLive: 2, MaxPolls: 16, Peers: peers})
 				if err != nil {
 					t.Fatal(err)
 				}

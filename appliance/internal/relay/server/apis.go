@@ -17,7 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/relay/api/node"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api/onionprivacy"
 	"github.com/holdmail/holdmail/appliance/internal/relay/auth"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/natloop"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/services"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
@@ -104,7 +104,7 @@ func (a *Appliance) newMailbox(budgets *admission.Admission) *mailbox.Service {
 	return mail
 }
 
-func (a *Appliance) didcomm(mail *mailbox.Service, deliveries *outbound.Service, endpoint string, form api.Handler) api.Table {
+func (a *Appliance) didcomm(mail *mailbox.Service, deliveries *deliver.Service, endpoint string, form api.Handler) api.Table {
 	verifier := &auth.Verifier{Challenges: a.stores.Challenges, Resolver: a.resolvers, Audience: endpoint}
 	calls := &didcomm.API{
 		Mailbox:         mail,

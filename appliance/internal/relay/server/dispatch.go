@@ -6,10 +6,10 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api/admission"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api/didcomm"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/natloop"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
@@ -31,11 +31,11 @@ const dispatchSlots = 8
 // newDispatch returns what carries out delivery policies.
 func (a *Appliance) newDispatch() *dispatch.Service {
 	c := a.config
-	slots := outbound.NewSlots(dispatchSlots, outbound.Memory{
+	slots := deliver.NewSlots(dispatchSlots, deliver.Memory{
 		Budget:    membudget.NewBudget(envelopeMemory(c)),
 		PerClient: membudget.MinLimit(c.UploadLimit),
 	})
-	sender := &outbound.Service{Courier: newCourier(c), Slots: slots}
+	sender := &deliver.Service{Courier: newCourier(c), Slots: slots}
 	o := dispatch.Options{
 		Store:        a.policiesForMail(),
 		Directory:    natloop.Directory{Directory: newDirectory(c, a.resolvers), Domains: a.earlier},
@@ -154,9 +154,9 @@ func (w policyWriter) SetPolicy(ctx context.Context, scope storage.PolicyScope, 
 // newSlots limits deliveries to other relays, so that slow relays elsewhere cannot block deposits
 // here. Their envelopes also count towards the memory of all requests. They use at most a quarter of
 // it, and the envelopes of one source an eighth, or what the largest envelope needs, whichever is more.
-func newSlots(c config.Config) *outbound.Slots {
+func newSlots(c config.Config) *deliver.Slots {
 	share := max(c.MemoryBudget/8, membudget.MinLimit(c.UploadLimit))
-	return outbound.NewSlots(c.MaxDeliveries, outbound.Memory{
+	return deliver.NewSlots(c.MaxDeliveries, deliver.Memory{
 		Budget:    membudget.NewBudget(max(c.MemoryBudget/4, membudget.MinTotal(share))),
 		PerClient: share,
 		// The limit is doubled, because a delivery that was ended for another frees its memory a moment later.
@@ -165,8 +165,8 @@ func newSlots(c config.Config) *outbound.Slots {
 }
 
 // newOutbound delivers envelopes to other relays, and to mailboxes of this one.
-func newOutbound(c config.Config, mail *mailbox.Service, slots *outbound.Slots) *outbound.Service {
-	return &outbound.Service{
+func newOutbound(c config.Config, mail *mailbox.Service, slots *deliver.Slots) *deliver.Service {
+	return &deliver.Service{
 		Mailbox:      mail,
 		Courier:      newCourier(c),
 		Slots:        slots,
@@ -174,6 +174,6 @@ func newOutbound(c config.Config, mail *mailbox.Service, slots *outbound.Slots) 
 	}
 }
 
-func newCourier(c config.Config) *egress.Courier {
-	return egress.NewCourier(egress.Options{Proxy: c.TorProxy, OnlyTor: wayForClients(c).OnlyTor, Private: c.DeliverPrivate, OwnHost: ownHost(c)})
+func newCourier(c config.Config) *safehttp.Courier {
+	return safehttp.NewCourier(safehttp.Options{Proxy: c.TorProxy, OnlyTor: wayForClients(c).OnlyTor, Private: c.DeliverPrivate, OwnHost: ownHost(c)})
 }

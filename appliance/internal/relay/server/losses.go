@@ -8,7 +8,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/internal/relay/losses"
-	turnedaway "github.com/holdmail/holdmail/appliance/internal/relay/losses"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -36,8 +35,8 @@ func (a *Appliance) removeExpired(ctx context.Context) error {
 	return err
 }
 
-func (a *Appliance) lossesOf(c homeComputer) *turnedaway.Tally {
-	return &turnedaway.Tally{Record: a.losses, Deliveries: c.store}
+func (a *Appliance) lossesOf(c homeComputer) *losses.Tally {
+	return &losses.Tally{Record: a.losses, Deliveries: c.store}
 }
 
 // lossStatus removes what has expired, and returns the totals of the record.

@@ -17,8 +17,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/simple"
 	"github.com/holdmail/holdmail/appliance/policy"
@@ -71,7 +71,7 @@ func (b *books) open() {
 	var err error
 	b.relay, err = newWithClock(b.t.Context(), b.config, slog.New(slog.DiscardHandler), b.clock)
 	b.must(err)
-	b.relay.dispatch.Sender = nextRelay{b.relay.dispatch.Sender.(*outbound.Service), &b.passedOn}
+	b.relay.dispatch.Sender = nextRelay{b.relay.dispatch.Sender.(*deliver.Service), &b.passedOn}
 	b.url, b.stop = serve(b.t, b.relay)
 	b.wallet, err = client.New(b.url)
 	b.must(err)
@@ -84,11 +84,11 @@ func (b *books) restart() {
 
 // nextRelay takes everything that is sent on.
 type nextRelay struct {
-	*outbound.Service
+	*deliver.Service
 	taken *atomic.Int64
 }
 
-func (r nextRelay) Send(_ context.Context, _ egress.Endpoint, e outbound.Stored, _ ...quota.Limit) error {
+func (r nextRelay) Send(_ context.Context, _ safehttp.Endpoint, e deliver.Stored, _ ...quota.Limit) error {
 	r.taken.Add(1)
 	e.Confirm()
 	return nil

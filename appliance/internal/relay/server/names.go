@@ -10,7 +10,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/network/resolve"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/natloop"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/services"
@@ -47,14 +47,14 @@ func withFurther(d services.Directory, c config.Config, further ...string) *serv
 // newEarlierDomains returns the earlier domains that may take the local way. Behind a proxy the list is empty, because that
 // may pass each name to another relay.
 func newEarlierDomains(c config.Config) *natloop.Domains {
-	d := &natloop.Domains{Names: map[did.ID]egress.Endpoint{}, MainHost: ownHost(c), Rule: wayForClients(c), Probe: outgoing.NewNATProbe()}
+	d := &natloop.Domains{Names: map[did.ID]safehttp.Endpoint{}, MainHost: ownHost(c), Rule: wayForClients(c), Probe: outgoing.NewNATProbe()}
 	if c.ProxyProtocol {
 		return d
 	}
 	d.Endpoints = ownEndpoints(config.Config{BasePath: c.BasePath}, c.FurtherEndpoints()...)
 	for _, endpoint := range c.FurtherEndpoints() {
 		id, _ := services.NameOf(endpoint)
-		d.Names[id], _ = egress.ParseEndpoint(endpoint) // the settings are valid
+		d.Names[id], _ = safehttp.ParseEndpoint(endpoint) // the settings are valid
 	}
 	return d
 }
@@ -99,7 +99,7 @@ func nameRoutes(endpoint string) (routes []api.Route) {
 
 // ownHost returns the host of the public URL, or "".
 func ownHost(c config.Config) string {
-	e, err := egress.ParseEndpoint(c.PublicURL)
+	e, err := safehttp.ParseEndpoint(c.PublicURL)
 	if err != nil {
 		return ""
 	}
@@ -119,7 +119,7 @@ func onionOfGateway(c config.Config) string {
 //
 // An earlier domain may lead to another relay by now, so mail for it goes over the network. further has its endpoint if a
 // request has arrived by that name. Package natloop has the other exception.
-func ownEndpoints(c config.Config, further ...string) (own []egress.Endpoint) {
+func ownEndpoints(c config.Config, further ...string) (own []safehttp.Endpoint) {
 	bases := []string{strings.TrimSuffix(c.PublicURL, c.BasePath)}
 	if c.OnionName != "" {
 		bases = append(bases, "http://"+c.OnionName)
@@ -129,7 +129,7 @@ func ownEndpoints(c config.Config, further ...string) (own []egress.Endpoint) {
 	}
 	for _, base := range bases {
 		for _, path := range []string{"", c.BasePath} {
-			if e, err := egress.ParseEndpoint(base + path); err == nil {
+			if e, err := safehttp.ParseEndpoint(base + path); err == nil {
 				own = append(own, e)
 			}
 		}

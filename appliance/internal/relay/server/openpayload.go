@@ -9,7 +9,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/network/resolve"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api/admission"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api/payloads"
@@ -76,12 +76,12 @@ func (a *Appliance) newOpenPayload() *openPayload {
 }
 
 // loopbackEndpoints returns the URLs of a relay without a public name, so that it can be tried on one machine.
-func loopbackEndpoints(c config.Config) []egress.Endpoint {
+func loopbackEndpoints(c config.Config) []safehttp.Endpoint {
 	scheme := "http"
 	if c.HTTPS.On() {
 		scheme = "https"
 	}
-	return []egress.Endpoint{{Scheme: scheme, Host: "localhost", Port: c.Port}, {Scheme: scheme, Host: "127.0.0.1", Port: c.Port}}
+	return []safehttp.Endpoint{{Scheme: scheme, Host: "localhost", Port: c.Port}, {Scheme: scheme, Host: "127.0.0.1", Port: c.Port}}
 }
 
 // url returns the URL that clients give their tools.

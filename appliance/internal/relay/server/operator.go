@@ -7,9 +7,9 @@ import (
 	"net"
 
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/report/metrics"
-	page "github.com/holdmail/holdmail/appliance/internal/relay/report/statuspage"
+	"github.com/holdmail/holdmail/appliance/internal/relay/report/statuspage"
 )
 
 // openControl opens the operator's socket. Mail does not depend on it, so a relay that cannot open it
@@ -69,14 +69,14 @@ func (a *Appliance) openMetrics() net.Listener {
 // serveMetrics answers Prometheus until ctx ends.
 func (a *Appliance) serveMetrics(ctx context.Context) {
 	if a.metrics != nil {
-		operator.Serve(ctx, a.metrics, metrics.NewHandler(a.problems.Status), a.log)
+		localserver.Serve(ctx, a.metrics, metrics.NewHandler(a.problems.Status), a.log)
 	}
 }
 
 // pageLink opens the status page if necessary, and returns a link to it.
 func (a *Appliance) pageLink() (control.Link, error) {
 	url, err := a.page.Link()
-	if errors.Is(err, page.ErrOff) {
+	if errors.Is(err, statuspage.ErrOff) {
 		return control.Link{}, fmt.Errorf("%w: set HOLDMAIL_PAGE", err)
 	}
 	if err != nil {

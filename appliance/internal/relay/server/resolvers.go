@@ -11,7 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/network/posting"
 	"github.com/holdmail/holdmail/appliance/internal/network/resolve"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/services"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -42,7 +42,7 @@ func openResolvers(c config.Config) (resolvers, error) {
 		case config.ResolverPeer:
 			r.add(name, resolve.NewPeer())
 		case config.ResolverWeb:
-			r.addRemote(name, resolve.NewWeb(egress.Rules{Ports: c.WebPorts, Private: c.WebPrivate, Way: wayForClients(c)}))
+			r.addRemote(name, resolve.NewWeb(safehttp.Rules{Ports: c.WebPorts, Private: c.WebPrivate, Way: wayForClients(c)}))
 		case config.ResolverGatekeeper:
 			gatekeeper, err := resolve.NewGatekeeper(c.Gatekeeper)
 			if err != nil {

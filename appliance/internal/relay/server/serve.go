@@ -14,7 +14,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/base/hang"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/push"
-	ingress "github.com/holdmail/holdmail/appliance/internal/relay/listen"
+	"github.com/holdmail/holdmail/appliance/internal/relay/listen"
 	"github.com/holdmail/holdmail/appliance/internal/relay/listen/connlimit"
 	"github.com/holdmail/holdmail/appliance/internal/relay/request"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server/garbage"
@@ -126,7 +126,7 @@ func (a *Appliance) server(requests context.Context) *http.Server {
 		ConnContext:       request.ConnContext,
 		ConnState:         connlimit.ConnState,
 		BaseContext: func(l net.Listener) context.Context {
-			return request.NewContext(requests, &request.Info{Listener: l.(ingress.Listener).Source, Refusals: a.counters.refusals, Traffic: a.counters.traffic})
+			return request.NewContext(requests, &request.Info{Listener: l.(listen.Listener).Source, Refusals: a.counters.refusals, Traffic: a.counters.traffic})
 		},
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
-	ingress "github.com/holdmail/holdmail/appliance/internal/relay/listen"
+	"github.com/holdmail/holdmail/appliance/internal/relay/listen"
 	"github.com/holdmail/holdmail/appliance/internal/tests/pipetest"
 	"github.com/holdmail/holdmail/storage"
 )
@@ -128,7 +128,7 @@ func onFakeTime(t *testing.T, test func(t *testing.T, clients *pipetest.Listener
 		defer cancel()
 		server, clients := a.server(requests), pipetest.Listen()
 		defer server.Close()
-		go server.Serve(ingress.Listener{Listener: clients})
+		go server.Serve(listen.Listener{Listener: clients})
 		test(t, clients, func() { a.shutdown(server, cancel) })
 	})
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/monitor/problemkind"
 	"github.com/holdmail/holdmail/appliance/internal/network/resolve"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
-	queue "github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
+	"github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
 	"github.com/holdmail/holdmail/appliance/internal/relay/owners"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server/addresses"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -232,7 +232,7 @@ func (a *Appliance) readStore(ctx context.Context) storeFigures {
 		if server := a.stores.Server; server != nil {
 			f.risks = server.Risks()
 		}
-		f.webhooks = a.webhookStatus(func(c homeComputer) (queue.Status, error) { return c.queue.Status(ctx) })
+		f.webhooks = a.webhookStatus(func(c homeComputer) (hookqueue.Status, error) { return c.queue.Status(ctx) })
 		f.openPayload = a.openPayload.status(ctx)
 		f.routes, _ = a.dispatch.Report(ctx) // the status of the store says what is wrong
 		return f
@@ -246,7 +246,7 @@ func (a *Appliance) readStore(ctx context.Context) storeFigures {
 			File: engine.DataFile(c), MaxMessages: c.Caps.TotalMessages, MaxBytes: c.Caps.TotalBytes,
 			Problem: storage.ErrNotAnswering.Error(), Failing: true,
 		},
-		webhooks: a.webhookStatus(func(homeComputer) (queue.Status, error) { return queue.Status{}, storage.ErrNotAnswering }),
+		webhooks: a.webhookStatus(func(homeComputer) (hookqueue.Status, error) { return hookqueue.Status{}, storage.ErrNotAnswering }),
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/relay/api/admission"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api/hooks"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
-	queue "github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
+	"github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
@@ -17,8 +17,8 @@ import (
 // homeComputer is a computer with a setup code. It shares neither its queue nor its limits with other home computers.
 type homeComputer struct {
 	setup seal.Setup
-	queue *queue.Service
-	store queue.Store
+	queue *hookqueue.Service
+	store hookqueue.Store
 }
 
 // maxPolls is how many calls of a home computer may wait for deliveries at the same time.
@@ -28,7 +28,7 @@ const maxPolls = 16
 func openWebhooks(c config.Config, stores engine.Stores, connections int) (all []homeComputer, err error) {
 	n := len(c.Webhook.Setups)
 	for _, setup := range c.Webhook.Setups {
-		o := queue.Options{
+		o := hookqueue.Options{
 			Sealer:     setup,
 			Rows:       stores.Rows,
 			MaxLive:    min(c.Webhook.MaxLive, connections/8/n),
@@ -40,7 +40,7 @@ func openWebhooks(c config.Config, stores engine.Stores, connections int) (all [
 		if stores.Peers != nil {
 			o.Peers = stores.Peers
 		}
-		opened, err := queue.Open(context.Background(), o)
+		opened, err := hookqueue.Open(context.Background(), o)
 		if err != nil {
 			return nil, err
 		}
@@ -80,7 +80,7 @@ func (a *Appliance) hooks(budgets *admission.Admission) func(publicURL string) a
 func hookURL(c config.Config) string { return strings.TrimSuffix(c.PublicURL, c.BasePath) }
 
 // webhookStatus returns nil if the relay accepts no webhooks.
-func (a *Appliance) webhookStatus(count func(homeComputer) (queue.Status, error)) *status.Webhooks {
+func (a *Appliance) webhookStatus(count func(homeComputer) (hookqueue.Status, error)) *status.Webhooks {
 	if len(a.webhooks) == 0 {
 		return nil
 	}

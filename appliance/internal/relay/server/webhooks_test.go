@@ -26,7 +26,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/network/source"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
-	queue "github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
+	"github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/storage/storagetest"
@@ -34,8 +34,8 @@ import (
 
 // The queue asks for the same methods that the suites of the engines test.
 var (
-	_ queue.Store           = storagetest.HookStore(nil)
-	_ storagetest.HookStore = queue.Store(nil)
+	_ hookqueue.Store       = storagetest.HookStore(nil)
+	_ storagetest.HookStore = hookqueue.Store(nil)
 )
 
 // hookID is the id of the one hook that the tests register.

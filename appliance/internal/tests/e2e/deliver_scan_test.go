@@ -89,7 +89,7 @@ func TestDeliverDoesNotRevealThePrivateNetwork(t *testing.T) {
 			if len(says) != 1 {
 				t.Errorf("the answers differ: %q", says)
 			}
-			// The tests of package egress show with a simulated clock that none comes later.
+			// The tests of package safehttp show with a simulated clock that none comes later.
 			if first := slices.Min(times); first < 11*time.Second {
 				t.Errorf("an answer came after %v, want 11s for all", first)
 			}

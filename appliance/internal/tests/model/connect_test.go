@@ -3,11 +3,11 @@ package model
 import (
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
-	oprelay "github.com/holdmail/holdmail/appliance/internal/relay/openpayload/relay"
+	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload/relay"
 )
 
 // connect makes what carries out the policies, and lets the other parts of a relay call it.
-func (r *relay) connect(o dispatch.Options, mail *mailbox.Service, payload *oprelay.Service) {
+func (r *node) connect(o dispatch.Options, mail *mailbox.Service, payload *relay.Service) {
 	o.Rows = r.store.Rows()
 	r.dispatch = dispatch.New(o)
 	mail.Policies, payload.Policies = r.dispatch, r.dispatch

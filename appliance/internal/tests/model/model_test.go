@@ -19,7 +19,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch"
 	"github.com/holdmail/holdmail/appliance/policy"
 )
@@ -82,7 +82,7 @@ func (w *world) step() {
 }
 
 // plan gives a user a random plan at a relay.
-func (w *world) plan(u *user, r *relay) {
+func (w *world) plan(u *user, r *node) {
 	plan, forwards := policy.Action{Type: policy.DeliveryPlan, Entry: "0"}, false
 	text := ""
 	for i := range 1 + w.random.IntN(3) {
@@ -114,7 +114,7 @@ func (w *world) plan(u *user, r *relay) {
 }
 
 // compose returns a message for a user at a relay, and the path that takes it. It may be for a whole group of wallets.
-func (w *world) compose(r *relay, u *user, group []*user) (m *message, path string) {
+func (w *world) compose(r *node, u *user, group []*user) (m *message, path string) {
 	m = &message{name: fmt.Sprint("m", len(w.history)), payload: u.key != nil, to: []*user{u}, origin: r.host}
 	if !m.payload {
 		m.to = pick(w, m.to, group)
@@ -141,14 +141,14 @@ func (w *world) compose(r *relay, u *user, group []*user) (m *message, path stri
 }
 
 // send sends a message. Its sender may repeat it, and may claim to be a relay.
-func (w *world) send(r *relay, u *user) {
+func (w *world) send(r *node, u *user) {
 	m, path := w.compose(r, u, w.wallets)
 	w.mu.Lock()
 	w.messages = append(w.messages, m)
 	w.mu.Unlock()
 	header := http.Header{}
 	if w.chance(10) {
-		header.Set(pick(w, outbound.ForwardedHeader, "Holdmail-Copy"), "1")
+		header.Set(pick(w, deliver.ForwardedHeader, "Holdmail-Copy"), "1")
 	}
 	status, ids := 0, 0
 	for _, body := range m.bodies {
@@ -177,7 +177,7 @@ func (w *world) send(r *relay, u *user) {
 
 // checkRefusal fails if a message was refused for lack of room, although its plan begins with an empty mailbox here.
 // Parcels that an earlier plan has left in the outbox are no second copies, and share the space of the cache.
-func (w *world) checkRefusal(r *relay, m *message) {
+func (w *world) checkRefusal(r *node, m *message) {
 	u := m.to[0]
 	plan := u.plans[r.host]
 	if len(m.to) > 1 || plan == nil || !storesFirstAt(*plan, r.host) || m.payload && u.sentAway[r.host] {
@@ -195,7 +195,7 @@ func storesFirstAt(plan policy.Action, host string) bool {
 }
 
 // drain has a user fetch its mail at a relay, and checks that the mail may be there. It returns how much there was.
-func (w *world) drain(u *user, r *relay) int {
+func (w *world) drain(u *user, r *node) int {
 	synctest.Wait()
 	bodies, acknowledge := u.fetch(r, false)
 	unnamed := map[*message]bool{}

@@ -10,7 +10,7 @@ import (
 	"net/http/httptest"
 	"sync"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 )
 
@@ -65,10 +65,10 @@ func (n *network) call(host, path string, header http.Header, body []byte) *http
 
 func accepted(answer *httptest.ResponseRecorder) bool { return answer != nil && answer.Code/100 == 2 }
 
-// courier takes the place of egress.Courier.
+// courier takes the place of safehttp.Courier.
 type courier struct{ world *world }
 
-func (c courier) Send(_ context.Context, to egress.Endpoint, m egress.Message) (err error) {
+func (c courier) Send(_ context.Context, to safehttp.Endpoint, m safehttp.Message) (err error) {
 	for _, target := range m.Targets {
 		body, header := m.Body, m.Header()
 		if m.Stream != nil {
@@ -79,11 +79,11 @@ func (c courier) Send(_ context.Context, to egress.Endpoint, m egress.Message) (
 		answer := c.world.call(to.Host, to.Path+target.Path, header, body)
 		switch {
 		case answer == nil:
-			return &egress.Failure{Party: egress.Host, Message: "no answer"}
+			return &safehttp.Failure{Party: safehttp.Host, Message: "no answer"}
 		case accepted(answer):
 			return target.Accept(answer.Code, answer.Body.Bytes())
 		}
-		err = &egress.Failure{Party: egress.Relay, Status: answer.Code, ByRelay: verdict.IsByRelay(answer.Code, answer.Body.Bytes()), Message: fmt.Sprint("the endpoint answered ", answer.Code)}
+		err = &safehttp.Failure{Party: safehttp.Relay, Status: answer.Code, ByRelay: verdict.IsByRelay(answer.Code, answer.Body.Bytes()), Message: fmt.Sprint("the endpoint answered ", answer.Code)}
 		if answer.Code != http.StatusNotFound {
 			break
 		}

@@ -64,7 +64,7 @@ func (l letter) last() string { return l.bodies[len(l.bodies)-1] }
 // outages is a world with a small relay, and two that the plans there name.
 type outages struct {
 	*world
-	small         *relay
+	small         *node
 	first, second string // hosts
 	habits        map[*user]*habit
 	bystander     *user                // has no policy
@@ -82,7 +82,7 @@ func newOutages(t *testing.T, seed uint64) *outages {
 	}
 	w.wallets = append(w.wallets, newUser("cid", false), newUser("dan", false), newUser("fay", false))
 	o.small = newRelay(w, hosts[0], limits{ttl: life, mailbox: 5, all: storeMessages, box: 1 << 24})
-	w.relays, w.hosts[hosts[0]] = []*relay{o.small}, o.small
+	w.relays, w.hosts[hosts[0]] = []*node{o.small}, o.small
 	for _, host := range hosts[1:3] {
 		r := newRelay(w, host, limits{ttl: life, mailbox: 1e3, all: 1e4, box: 1 << 24})
 		w.relays, w.hosts[host] = append(w.relays, r), o.watched(r)
@@ -128,7 +128,7 @@ func (o *outages) drawHabit() habit {
 }
 
 // watched returns a relay whose users get each envelope that it accepts. The first relay fails at bad ones.
-func (o *outages) watched(r *relay) http.HandlerFunc {
+func (o *outages) watched(r *node) http.HandlerFunc {
 	return func(w http.ResponseWriter, req *http.Request) {
 		body, _ := io.ReadAll(req.Body)
 		o.mu.Lock()

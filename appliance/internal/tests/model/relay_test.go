@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api/didcomm"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api/payloads"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/services"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
@@ -22,7 +22,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload/directory"
 	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload/parcel"
 	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload/proof"
-	oprelay "github.com/holdmail/holdmail/appliance/internal/relay/openpayload/relay"
+	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload/relay"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/ratelimit"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
@@ -40,8 +40,8 @@ type limits struct {
 	box          int64 // bytes of OpenPayload
 }
 
-// relay is a holdmail: its real parts, from the HTTP handlers to the store.
-type relay struct {
+// node is a holdmail: its real parts, from the HTTP handlers to the store.
+type node struct {
 	world *world
 	host  string
 	store *bolt.Store
@@ -67,7 +67,7 @@ func (c bubbleClock) Elapsed() time.Duration { return time.Since(c.start) }
 func (bubbleClock) Boot() string             { return "boot" }
 func (bubbleClock) Synced() bool             { return true }
 
-func newRelay(w *world, host string, l limits) *relay {
+func newRelay(w *world, host string, l limits) *node {
 	store, err := bolt.OpenMemory(bolt.Options{Options: storage.Options{
 		Caps:       storage.Caps{RecipientBytes: 1 << 20, TotalBytes: 1 << 26, RecipientMessages: l.mailbox, TotalMessages: l.all, Challenges: 1},
 		Shares:     storage.Shares{Extras: storage.Totals{Bytes: 1 << 24, Messages: l.all / 4}},
@@ -76,7 +76,7 @@ func newRelay(w *world, host string, l limits) *relay {
 		Policies: storage.PolicyCaps{Bytes: 1 << 20, SourceBytes: 1 << 20}, Clock: bubbleClock{time.Now()},
 	}})
 	w.must(err)
-	r := &relay{world: w, host: host, store: store, limits: l}
+	r := &node{world: w, host: host, store: store, limits: l}
 	r.start()
 	w.Cleanup(func() {
 		r.stop()
@@ -85,15 +85,15 @@ func newRelay(w *world, host string, l limits) *relay {
 	return r
 }
 
-// start builds everything that stands on the store, as package appliance does.
-func (r *relay) start() {
+// start builds everything that stands on the store, as package server does.
+func (r *node) start() {
 	log, url, rows := slog.New(slog.DiscardHandler), "https://"+r.host, table.Table{Rows: r.store.Rows()}
-	own, err := egress.ParseEndpoint(url)
+	own, err := safehttp.ParseEndpoint(url)
 	r.world.must(err)
-	places := &services.Directory{Resolver: documents{}, Names: []did.ID{did.ID("did:web:" + r.host)}, Endpoints: []egress.Endpoint{own}}
-	sender := &outbound.Service{
+	places := &services.Directory{Resolver: documents{}, Names: []did.ID{did.ID("did:web:" + r.host)}, Endpoints: []safehttp.Endpoint{own}}
+	sender := &deliver.Service{
 		Courier: courier{r.world},
-		Slots:   outbound.NewSlots(8, outbound.Memory{Budget: membudget.NewBudget(8 << 20), PerClient: 4 << 20}),
+		Slots:   deliver.NewSlots(8, deliver.Memory{Budget: membudget.NewBudget(8 << 20), PerClient: 4 << 20}),
 	}
 	r.directory = &directory.Directory{Table: rows, MaxDIDs: 100, Now: time.Now, Serves: r.Keeps}
 	r.parcels = parcel.New(parcel.Options{
@@ -103,10 +103,10 @@ func (r *relay) start() {
 	r.proofs = &proof.Verifier{Directory: r.directory, IsHere: func(u string) bool { return u == url }, Now: time.Now, Started: time.Now()}
 	o := dispatch.Options{
 		Store: r.store.Mailbox(), Directory: places, Sender: sender, Slots: 8, RouteTimeout: routeTimeout,
-		Others: []dispatch.Outbox{oprelay.Outbox(r.parcels, places, sender)}, Arrived: func([]string) {}, Log: log,
+		Others: []dispatch.Outbox{relay.Outbox(r.parcels, places, sender)}, Arrived: func([]string) {}, Log: log,
 	}
 	mail := &mailbox.Service{Store: r.store.Mailbox(), MaxRecipients: 10, Recent: mailbox.NewRecent(r.ttl), Owners: r, StoreTTL: r.ttl}
-	payload := &oprelay.Service{
+	payload := &relay.Service{
 		Directory: r.directory, Parcels: r.parcels, Services: places, Ceilings: openpayload.Ceilings(r.ttl), URL: url,
 		Charge: func(context.Context, int64) error { return nil },
 	}
@@ -128,7 +128,7 @@ func (r *relay) start() {
 	}
 }
 
-func (r *relay) ServeHTTP(w http.ResponseWriter, req *http.Request) {
+func (r *node) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	r.mu.Lock()
 	h := r.handler
 	r.mu.Unlock()
@@ -136,16 +136,16 @@ func (r *relay) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 }
 
 // Keeps implements mailbox.Owners.
-func (r *relay) Keeps(id did.ID) bool {
+func (r *node) Keeps(id did.ID) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return !slices.Contains(r.closed, string(id))
 }
 
 // Names implements mailbox.Owners.
-func (*relay) Names(did.ID) bool { return false }
+func (*node) Names(did.ID) bool { return false }
 
-func (r *relay) close(to []string) {
+func (r *node) close(to []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.closed = to
@@ -159,6 +159,6 @@ func (documents) Services(_ context.Context, id did.ID) ([]did.Service, error) {
 	return []did.Service{
 		{ID: "#" + policy.Forward, Types: []string{policy.RelayService}, Endpoints: []string{url}},
 		{ID: "#" + policy.Store, Types: []string{policy.CacheService}, Endpoints: []string{url}},
-		{ID: "#" + policy.Archive, Types: []string{policy.ArchiveService}, Endpoints: []string{url + outbound.ArchivePath}},
+		{ID: "#" + policy.Archive, Types: []string{policy.ArchiveService}, Endpoints: []string{url + deliver.ArchivePath}},
 	}, nil
 }

@@ -48,7 +48,7 @@ func (u *user) sign(text []byte) string {
 }
 
 // register registers u at a relay, with a cache at a host.
-func (u *user) register(r *relay, alias, cache string) {
+func (u *user) register(r *node, alias, cache string) {
 	public, err := did.Ed25519Key(fmt.Sprintf("%x", u.key.Public()))
 	r.world.must(err)
 	document := fmt.Sprintf(`{"id":%[1]q,"authentication":["#root"],
@@ -64,7 +64,7 @@ func (u *user) register(r *relay, alias, cache string) {
 }
 
 // setPlan sets the policy of u at a relay: one plan for all mail.
-func (u *user) setPlan(r *relay, plan policy.Action) {
+func (u *user) setPlan(r *node, plan policy.Action) {
 	scope := storage.PolicyScope{Recipient: u.did}
 	last, err := r.store.Mailbox().Policies(r.world.Context(), scope)
 	r.world.must(err)
@@ -105,7 +105,7 @@ func mayEndInArchive(plan policy.Action, from string) bool {
 }
 
 // fetch returns what u can read at a relay, and a function that acknowledges it.
-func (u *user) fetch(r *relay, archive bool) (bodies []string, acknowledge func()) {
+func (u *user) fetch(r *node, archive bool) (bodies []string, acknowledge func()) {
 	if u.key != nil {
 		return u.fetchParcels(r, archive)
 	}
@@ -128,7 +128,7 @@ func (u *user) fetch(r *relay, archive bool) (bodies []string, acknowledge func(
 }
 
 // fetchParcels returns nothing if the relay refuses the proof of u.
-func (u *user) fetchParcels(r *relay, archive bool) (bodies []string, acknowledge func()) {
+func (u *user) fetchParcels(r *node, archive bool) (bodies []string, acknowledge func()) {
 	w, name := r.world, openpayload.Cache
 	if archive {
 		name = openpayload.Archive
@@ -157,7 +157,7 @@ func (u *user) fetchParcels(r *relay, archive bool) (bodies []string, acknowledg
 }
 
 // deadLetters returns how many messages a relay reports as dead letters for u.
-func (u *user) deadLetters(r *relay) (n int) {
+func (u *user) deadLetters(r *node) (n int) {
 	name := u.did
 	if u.key != nil {
 		record, err := r.directory.Find(r.world.Context(), u.did)

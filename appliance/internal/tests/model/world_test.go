@@ -47,7 +47,7 @@ type world struct {
 	*testing.T
 	*network
 	random   *rand.Rand
-	relays   []*relay
+	relays   []*node
 	foreign  *foreign
 	wallets  []*user                     // of DIDComm
 	payloads []*user                     // of OpenPayload

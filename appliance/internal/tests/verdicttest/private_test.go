@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/tests/verdicttest"
 )
 
@@ -20,23 +20,23 @@ func TestOnlyAnAnswerThatEndsAMessageShowsAPrivateHost(t *testing.T) {
 	for _, a := range verdicttest.Answers() {
 		server := httptest.NewTLSServer(a)
 		t.Cleanup(server.Close)
-		to, err := egress.ParseEndpoint(server.URL)
+		to, err := safehttp.ParseEndpoint(server.URL)
 		if err != nil {
 			t.Fatal(err)
 		}
-		o := egress.Options{
+		o := safehttp.Options{
 			Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, TLS: server.Client().Transport.(*http.Transport).TLSClientConfig,
-			Clearnet: egress.Timeouts{Connect: time.Second, Total: time.Minute}, // a hidden failure takes all the time for connecting
+			Clearnet: safehttp.Timeouts{Connect: time.Second, Total: time.Minute}, // a hidden failure takes all the time for connecting
 		}
 		want := 0
 		if a.Want.Ends() {
 			o.Clearnet.Connect, want = time.Minute, a.Status
 		}
-		c := egress.NewCourier(o)
-		accept := func(int, []byte) error { return &egress.Failure{Party: egress.Relay} }
+		c := safehttp.NewCourier(o)
+		accept := func(int, []byte) error { return &safehttp.Failure{Party: safehttp.Relay} }
 		g.Go(func() {
-			err := c.Send(t.Context(), to, egress.Message{Targets: []egress.Target{{Accept: accept}}, Progress: func(int) {}, Refuses: func(int) bool { return true }})
-			if f, ok := errors.AsType[*egress.Failure](err); !ok || f.Status != want || strings.HasPrefix(f.Message, "no relay was reached") != (want == 0) {
+			err := c.Send(t.Context(), to, safehttp.Message{Targets: []safehttp.Target{{Accept: accept}}, Progress: func(int) {}, Refuses: func(int) bool { return true }})
+			if f, ok := errors.AsType[*safehttp.Failure](err); !ok || f.Status != want || strings.HasPrefix(f.Message, "no relay was reached") != (want == 0) {
 				t.Errorf("%s: %+v, want the status %d", a.Name, f, want)
 			}
 		})

@@ -9,7 +9,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sending"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
@@ -74,7 +74,7 @@ func (n identityNew) makeAddress(ctx context.Context) error {
 
 // typedRelay is a relay of an address, and the flag that has named it.
 type typedRelay struct {
-	egress.Endpoint
+	safehttp.Endpoint
 	flag string
 }
 

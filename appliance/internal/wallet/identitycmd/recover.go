@@ -14,7 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
 )
@@ -115,7 +115,7 @@ func combinations(choices [][]string) (all [][]string) {
 }
 
 // spellings returns the endpoints that somebody may mean by the address of a relay, and that address first.
-func spellings(at egress.Endpoint) (all []string) {
+func spellings(at safehttp.Endpoint) (all []string) {
 	hosts := []string{at.Host}
 	if at.Host == "localhost" || at.Host == "127.0.0.1" {
 		hosts = []string{"localhost", "127.0.0.1"}

@@ -18,7 +18,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/ownpage"
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/receiving"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sending"
@@ -105,7 +105,7 @@ func (s *server) serve(ctx context.Context, l net.Listener) error {
 		running.Go(func() { retrier.Follow(ctx) })
 		running.Go(func() { s.fetches.run(ctx, s.fetchOnce) })
 	}
-	running.Go(func() { operator.Serve(ctx, l, s.page.Handler(s.routes()), slog.Default()) })
+	running.Go(func() { localserver.Serve(ctx, l, s.page.Handler(s.routes()), slog.Default()) })
 	for transport.Sleep(ctx, pollInterval) == nil {
 		if err := s.mailbox.Poll(); err != nil {
 			return err

@@ -18,7 +18,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/receiving"
@@ -50,7 +50,7 @@ type server struct {
 	ctx      context.Context // ends with the command, so that closing a tab cancels no change
 	flags    receiving.FetchFlags
 	command  command
-	page     *operator.Page
+	page     *localserver.Page
 	mailbox  *receiving.Mailbox
 	writer   sending.Writer
 	backlogs *sending.Backlogs
@@ -72,7 +72,7 @@ type command struct {
 // newServer returns a server whose mailbox the caller must close.
 func newServer(ctx context.Context, f receiving.FetchFlags, version cli.Version) (s *server, err error) {
 	html := document()
-	s = &server{flags: f, page: operator.NewPage(html, "holdmail inbox")}
+	s = &server{flags: f, page: localserver.NewPage(html, "holdmail inbox")}
 	s.command = command{Version: fmt.Sprintf("%s %x", version, sha256.Sum256([]byte(html))), Run: rand.Text()} // a build may have no version
 	s.flags.Notify = s.notices.take
 	s.backlogs = sending.NewBacklogs(s.flags.CorrespondentFlags)

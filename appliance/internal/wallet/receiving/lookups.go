@@ -13,7 +13,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/network/resolve"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
 )
@@ -306,7 +306,7 @@ func (d *directory) party(ctx context.Context, id did.ID) (party did.Party, err 
 type pageAsOutage struct{ resolve.Getter }
 
 // Get implements resolve.Getter.
-func (g pageAsOutage) Get(ctx context.Context, from egress.Endpoint, mediaTypes string, accept func(document []byte) error) error {
+func (g pageAsOutage) Get(ctx context.Context, from safehttp.Endpoint, mediaTypes string, accept func(document []byte) error) error {
 	err := g.Getter.Get(ctx, from, mediaTypes, func(document []byte) error {
 		err := accept(document)
 		if err != nil && !json.Valid(document) {
@@ -314,7 +314,7 @@ func (g pageAsOutage) Get(ctx context.Context, from egress.Endpoint, mediaTypes 
 		}
 		return err
 	})
-	if f, ok := errors.AsType[*egress.Failure](err); ok {
+	if f, ok := errors.AsType[*safehttp.Failure](err); ok {
 		switch f.Status {
 		case http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect:
 			return errors.New("its host redirects for now, and redirects are not followed")

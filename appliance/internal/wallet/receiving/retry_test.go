@@ -13,7 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/network/resolve"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
@@ -192,9 +192,9 @@ type webHost struct {
 	body   string
 }
 
-func (h webHost) Get(_ context.Context, _ egress.Endpoint, _ string, accept func([]byte) error) error {
+func (h webHost) Get(_ context.Context, _ safehttp.Endpoint, _ string, accept func([]byte) error) error {
 	if h.status != http.StatusOK {
-		return &egress.Failure{Party: egress.Relay, Status: h.status}
+		return &safehttp.Failure{Party: safehttp.Relay, Status: h.status}
 	}
 	return accept([]byte(h.body))
 }

@@ -21,7 +21,7 @@ const (
 )
 
 // conclude settles the letter after attempt t, updates the outbox, and returns the command's error.
-func (o *outgoing) conclude(ctx context.Context, t try) error {
+func (o *ownLetter) conclude(ctx context.Context, t try) error {
 	if o.isLeftToRetrier() || errors.Is(t.err, outbox.ErrCancelled) {
 		return t.err
 	}
@@ -64,7 +64,7 @@ func (o *outgoing) conclude(ctx context.Context, t try) error {
 }
 
 // concludeInterrupted is conclude for a letter whose first send has got a signal. After Ctrl-C it goes only with a repeat.
-func (o *outgoing) concludeInterrupted(ctx context.Context, err error) error {
+func (o *ownLetter) concludeInterrupted(ctx context.Context, err error) error {
 	if o.letter.Again || (o.letter.Resumes && cli.IsTerminated(ctx)) {
 		return cli.Temporary(o.waiting(err))
 	}
@@ -75,7 +75,7 @@ func (o *outgoing) concludeInterrupted(ctx context.Context, err error) error {
 }
 
 // holdBack keeps the outbox from finishing the saved letter by itself.
-func (o *outgoing) holdBack() error {
+func (o *ownLetter) holdBack() error {
 	if !o.letter.Resumes || o.slot == nil {
 		return nil
 	}
@@ -83,7 +83,7 @@ func (o *outgoing) holdBack() error {
 }
 
 // waiting adds to an error that the letter waits, and what sends it.
-func (o *outgoing) waiting(err error) error {
+func (o *ownLetter) waiting(err error) error {
 	if isLarge(o.letter) {
 		return fmt.Errorf("%w; the message and its files wait in the outbox for seven days; to go on with the upload, run: %s", err, o.retrier.sendCommand())
 	}
@@ -91,7 +91,7 @@ func (o *outgoing) waiting(err error) error {
 }
 
 // giveUp saves that the letter is given up, and adds that to the error.
-func (o *outgoing) giveUp(err error) error {
+func (o *ownLetter) giveUp(err error) error {
 	if !o.isForgetful() {
 		finish(o.slot, entry{Letter: o.letter, box: o.at.box, notify: o.Notify}, o.letter, o.envelope)
 	}
@@ -103,7 +103,7 @@ func (o *outgoing) giveUp(err error) error {
 
 // concludeRepeat is conclude for a failed repeat of a waiting letter. The repeat's options replace the saved ones only if
 // a first send with them would have been queued.
-func (o *outgoing) concludeRepeat(t try) error {
+func (o *ownLetter) concludeRepeat(t try) error {
 	if o.letter.State == outbox.GivenUp {
 		return o.giveUp(t.err)
 	}
@@ -119,7 +119,7 @@ func (o *outgoing) concludeRepeat(t try) error {
 
 // confirm tells the front that the letter was sent, and only then removes it from the outbox. If the front fails, a repeat
 // of the command still finds the envelope.
-func (o *outgoing) confirm() error {
+func (o *ownLetter) confirm() error {
 	o.at.copy().End(sent.Sent) // Close reports a failure
 	warnOfLoopback(o.Sender, o.to.DID)
 	if err := o.Notify(notice.Notice{Kind: notice.Sent, Text: cmp.Or(o.to.Name, string(o.to.DID))}); err != nil {
@@ -135,7 +135,7 @@ func (o *outgoing) confirm() error {
 }
 
 // forget removes the letter from the outbox, and reports whether it is gone.
-func (o *outgoing) forget() bool {
+func (o *ownLetter) forget() bool {
 	o.unsent().Forget() // the file rarely exists, and expires if this fails
 	if o.slot == nil {
 		return true

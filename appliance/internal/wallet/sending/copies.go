@@ -11,7 +11,7 @@ func (e entry) copy() sent.Slot { return sent.Beside(e.box).Slot(e.ID) }
 
 // dueCopy returns the sender's copy of the letter. It reports false if none is wanted, or if the send that this one
 // repeats already saved it.
-func (o *outgoing) dueCopy() (c sent.Copy, isDue bool) {
+func (o *ownLetter) dueCopy() (c sent.Copy, isDue bool) {
 	if o.noCopy || o.noOutbox || o.options.Anonymous || o.earlier.State == outbox.Sent {
 		return c, false
 	}
@@ -28,14 +28,14 @@ func (o *outgoing) dueCopy() (c sent.Copy, isDue bool) {
 }
 
 // startCopy writes the copy before the letter is saved, so that one sync flushes both. keepCopy must follow.
-func (o *outgoing) startCopy() {
+func (o *ownLetter) startCopy() {
 	if c, isDue := o.dueCopy(); isDue {
 		o.startedCopy = o.at.copy().Start(c, o.Identity, o.to.DID)
 	}
 }
 
 // keepCopy saves the sender's copy, if one is needed. A failure is only a warning.
-func (o *outgoing) keepCopy() {
+func (o *ownLetter) keepCopy() {
 	var err error
 	if o.startedCopy != nil {
 		err = o.startedCopy.Finish()
@@ -53,7 +53,7 @@ func (o *outgoing) keepCopy() {
 }
 
 // discardCopy undoes startCopy.
-func (o *outgoing) discardCopy() {
+func (o *ownLetter) discardCopy() {
 	if o.startedCopy != nil {
 		o.startedCopy.Discard()
 		o.startedCopy = nil
@@ -62,7 +62,7 @@ func (o *outgoing) discardCopy() {
 
 // removeCopyIfFull removes the copy that this command has written, if the disk is too full for the letter itself. It reports
 // whether it has done so.
-func (o *outgoing) removeCopyIfFull(err error) bool {
+func (o *ownLetter) removeCopyIfFull(err error) bool {
 	if !durable.IsFull(err) {
 		return false
 	}
@@ -77,12 +77,12 @@ func (o *outgoing) removeCopyIfFull(err error) bool {
 	return true
 }
 
-func (o *outgoing) warnOfNoCopy(why error) {
+func (o *ownLetter) warnOfNoCopy(why error) {
 	o.Notify.Warn("no copy of this message is kept, so \"holdmail read NAME\" will lack it: %v", why)
 }
 
 // endFirstTry records the failure in the sender's copy, unless the letter is still open in the outbox.
-func (o *outgoing) endFirstTry(state sent.State) {
+func (o *ownLetter) endFirstTry(state sent.State) {
 	if l, err := o.at.box.Letter(o.at.ID); err != nil || !l.IsOpen() {
 		o.at.warnOfState(o.at.copy().End(state))
 	}

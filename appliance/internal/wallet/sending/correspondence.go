@@ -180,7 +180,7 @@ func (c correspondence) header(ctx context.Context, folder string, to contacts.C
 }
 
 // addHeader adds a from_prior header if the recipient still needs to learn the sender's new address. A failure is only a warning.
-func (o *outgoing) addHeader(ctx context.Context) {
+func (o *ownLetter) addHeader(ctx context.Context) {
 	if o.options.Anonymous || o.draft.fromPrior != "" {
 		return
 	}

@@ -111,7 +111,7 @@ func (p Retrier) letOvertake(ctx context.Context, upload entry) (stop func()) {
 
 // sendOlder sends the chosen letters, which are for o's recipient, and returns the unsent ones. While one of them blocks
 // o, it retries within o's --retry limit. It returns a temporary error if o is still blocked then.
-func (o *outgoing) sendOlder(ctx context.Context, p Retrier, chosen func(outbox.Letter) bool) (left queue, err error) {
+func (o *ownLetter) sendOlder(ctx context.Context, p Retrier, chosen func(outbox.Letter) bool) (left queue, err error) {
 	p, tell := p.withOutage()
 	defer tell()
 	own := entry{Letter: o.letter}
@@ -150,7 +150,7 @@ func (o *outgoing) sendOlder(ctx context.Context, p Retrier, chosen func(outbox.
 
 // keepOrder wraps o.Pause to attempt the chosen letters before each retry of o. If a proxy was refusing everything and
 // recovers, the older letters still go first.
-func (o *outgoing) keepOrder(p Retrier, chosen func(outbox.Letter) bool, own entry) {
+func (o *ownLetter) keepOrder(p Retrier, chosen func(outbox.Letter) bool, own entry) {
 	pause := o.Pause
 	o.Pause = func(ctx context.Context, d time.Duration, why error) error {
 		if err := pause(ctx, d, why); err != nil {

@@ -216,7 +216,7 @@ func TestSendRetriesTheOlderLetterInPlaceOfItsOwn(t *testing.T) {
 	p := newPenPals(t, relayOff)
 	leave(t, p.letter(2))
 	older := p.retrier().entries()[0]
-	o := outgoing{parcel: parcel{letter: older.Letter, envelope: make([]byte, older.Size)}}
+	o := ownLetter{parcel: parcel{letter: older.Letter, envelope: make([]byte, older.Size)}}
 	o.Until = time.Now().Add(time.Hour)
 	o.Pause = func(context.Context, time.Duration, error) error {
 		p.theirs.answer.Store(stored)

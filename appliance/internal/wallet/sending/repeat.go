@@ -17,7 +17,7 @@ import (
 
 // lock locks the slot of the letter that this one repeats, or else a slot without a letter that may still be delivered.
 // After a failure, o.slot is nil and o.errSave has the reason.
-func (o *outgoing) lock(ctx context.Context, p Retrier) {
+func (o *ownLetter) lock(ctx context.Context, p Retrier) {
 	for o.locate(p); ; o.slot.Unlock() {
 		locked := o.at
 		if o.slot, o.errSave = awaitSlot(ctx, locked.box, locked.ID, o.Notify); o.errSave != nil {
@@ -35,7 +35,7 @@ func (o *outgoing) lock(ctx context.Context, p Retrier) {
 
 // locate sets the outbox and the id of the letter. A repeat uses the original letter's, even if the identity has been
 // replaced since.
-func (o *outgoing) locate(p Retrier) {
+func (o *ownLetter) locate(p Retrier) {
 	own := outbox.In(string(o.mail))
 	contentIn := func(e entry) string {
 		from := o.from()
@@ -60,7 +60,7 @@ func (o *outgoing) locate(p Retrier) {
 }
 
 // openLetters returns the letters that may still be delivered to the recipient, oldest first.
-func (o *outgoing) openLetters(p Retrier) []entry {
+func (o *ownLetter) openLetters(p Retrier) []entry {
 	return slices.DeleteFunc(p.entries(), func(e entry) bool { return !e.IsViable() || e.To.Canonical() != o.to.DID.Canonical() })
 }
 
@@ -80,7 +80,7 @@ func (e entry) isRepeatable(open []entry) bool {
 
 // markOlder records that the letter is the newest to its recipient, because it may overtake the others and leave the
 // outbox. Without its mark, an overtaken letter can be repeated, and still arrives last.
-func (o *outgoing) markOlder(p Retrier) {
+func (o *ownLetter) markOlder(p Retrier) {
 	o.at.box.UnmarkFollowed(o.at.ID)
 	for _, e := range o.openLetters(p) {
 		if e.ID != o.at.ID && !e.Again {

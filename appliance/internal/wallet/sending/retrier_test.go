@@ -267,7 +267,7 @@ func TestSendSaysThatALetterWaitsOnlyIfItIsSaved(t *testing.T) {
 		if !saves { // a folder has the name of the letter
 			wallettest.WantError(t, os.Mkdir(filepath.Join(string(outbox.In(p.mail)), outbox.ID([32]byte{1})), 0o700), "")
 		}
-		o := outgoing{mail: inbox.Inbox(p.mail), parcel: parcel{
+		o := ownLetter{mail: inbox.Inbox(p.mail), parcel: parcel{
 			letterSender: letterSender{options: outbox.Options{Anonymous: true}}, slot: slot,
 			letter: outbox.Letter{State: outbox.Started, Since: time.Now(), To: "did:x:bob"}, envelope: []byte("{}"),
 		}}

@@ -21,7 +21,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
-	connections "github.com/holdmail/holdmail/appliance/outgoing"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -255,7 +255,7 @@ func lookupError(err error) error {
 // withTorsocks returns options with the Tor proxy of torsocks, if this command runs under torsocks and --socks named no
 // proxy. The result is saved with a new letter; a retry leaves a waiting letter's saved options unchanged.
 func withTorsocks(options outbox.Options) outbox.Options {
-	if proxy, _, _ := connections.UnderTorsocks(); proxy != "" && (options.Socks == "" || options.Torsocks) {
+	if proxy, _, _ := outgoing.UnderTorsocks(); proxy != "" && (options.Socks == "" || options.Torsocks) {
 		options.Socks, options.Torsocks = proxy, true
 	}
 	return options
@@ -301,7 +301,7 @@ func withTorOf(earlier, options outbox.Options) outbox.Options {
 
 // keepTor makes a repeat go through Tor if the letter was written under torsocks, because the user may forget to type
 // torsocks again.
-func (o *outgoing) keepTor(ctx context.Context, p Retrier) {
+func (o *ownLetter) keepTor(ctx context.Context, p Retrier) {
 	if !o.earlier.IsOpen() || !o.earlier.Options.Torsocks || o.options.Socks != "" {
 		return
 	}

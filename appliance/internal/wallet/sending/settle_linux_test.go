@@ -14,7 +14,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/config"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/internal/tests/verdicttest"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
@@ -94,7 +94,7 @@ func startRelay(t *testing.T, settings ...string) string {
 	wallettest.WantError(t, err, "")
 	c.BindAddress, c.Port, c.Page, c.ControlSocket = "127.0.0.1", 0, "", ""
 	ctx, stop := context.WithCancel(t.Context())
-	relay, err := appliance.New(ctx, c, slog.New(slog.DiscardHandler))
+	relay, err := server.New(ctx, c, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

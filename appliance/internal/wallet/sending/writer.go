@@ -100,7 +100,7 @@ func (w Writer) Send(ctx context.Context, to contacts.Contact, compose func() (D
 }
 
 // Submission is a new message, as with --again, before its files are read. The caller may simply drop it.
-type Submission struct{ o *outgoing }
+type Submission struct{ o *ownLetter }
 
 // Prepare looks the recipient up, and returns an error if the draft cannot be sent. For large files it asks the recipient's
 // relay. ctx must also last for Submit.
@@ -143,12 +143,12 @@ func (s Submission) Submit(ctx context.Context) (sent.State, error) {
 
 // address resolves the recipient, and returns a letter without its draft. It returns an error if the recipient cannot
 // receive letters. A temporary lookup failure is not returned, but kept in errLookup, so that the letter can be queued.
-func (w Writer) address(ctx context.Context, to contacts.Contact) (*outgoing, error) {
+func (w Writer) address(ctx context.Context, to contacts.Contact) (*ownLetter, error) {
 	c, err := w.letterSender(ctx, to)
 	if err != nil {
 		return nil, err
 	}
-	o := &outgoing{parcel: parcel{letterSender: c, isPatient: true, retry: time.Duration(w.Retry) * time.Second}, to: to, noOutbox: w.NoOutbox, noCopy: w.NoCopy}
+	o := &ownLetter{parcel: parcel{letterSender: c, isPatient: true, retry: time.Duration(w.Retry) * time.Second}, to: to, noOutbox: w.NoOutbox, noCopy: w.NoCopy}
 	if o.book, err = w.ReadBook(); err != nil && len(o.book.List) > 0 { // an unreadable contact list was already reported by Writer.Recipient
 		w.Notify.Warn("%v", err)
 	}

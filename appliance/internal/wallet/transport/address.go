@@ -13,7 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/onion"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -51,12 +51,12 @@ func withScheme(typed string) string {
 }
 
 // ParseRelay parses the address of a relay as a person types it.
-func ParseRelay(typed string) (egress.Endpoint, error) {
+func ParseRelay(typed string) (safehttp.Endpoint, error) {
 	typed = withScheme(strings.TrimSpace(typed))
 	if err := config.CheckURL(typed); err != nil {
-		return egress.Endpoint{}, fmt.Errorf("want a URL such as https://relay.example, or an onion name: %w", err)
+		return safehttp.Endpoint{}, fmt.Errorf("want a URL such as https://relay.example, or an onion name: %w", err)
 	}
-	e, err := egress.ParseEndpoint(typed)
+	e, err := safehttp.ParseEndpoint(typed)
 	if a, notIP := netip.ParseAddr(e.Host); notIP == nil && a.IsUnspecified() {
 		return e, errors.New("that is a listen address: want an address that others can connect to")
 	}
@@ -77,14 +77,14 @@ type Survey struct {
 }
 
 // Survey asks the relay at an address for its endpoint. If it does not answer, an address without a path gets the usual one.
-func (n Network) Survey(ctx context.Context, at egress.Endpoint) Survey {
+func (n Network) Survey(ctx context.Context, at safehttp.Endpoint) Survey {
 	ctx, cancel := context.WithTimeoutCause(ctx, n.RuleFor(at.String()).Extend(surveyTimeout), errors.New("timed out"))
 	defer cancel()
-	candidates := []egress.Endpoint{at}
+	candidates := []safehttp.Endpoint{at}
 	usual := at.Path == "" || at.Path == usualPath
 	if usual {
 		at.Path = ""
-		candidates = []egress.Endpoint{at.Below(usualPath), at}
+		candidates = []safehttp.Endpoint{at.Below(usualPath), at}
 	}
 	var s Survey
 	for _, candidate := range candidates {
@@ -104,7 +104,7 @@ func (n Network) Survey(ctx context.Context, at egress.Endpoint) Survey {
 		return Survey{Endpoint: candidates[0].String(), Persona: persona, Err: cli.Interrupted(ctx, s.Err)}
 	}
 	// This machine's relay is queried at its root, so its base path must come from the endpoint that it publishes.
-	if named, err := egress.ParseEndpoint(s.Name); err == nil && usual && named.Authority() == at.Authority() && named.Scheme == at.Scheme {
+	if named, err := safehttp.ParseEndpoint(s.Name); err == nil && usual && named.Authority() == at.Authority() && named.Scheme == at.Scheme {
 		s.Endpoint = named.String()
 	}
 	if relay, persona := cli.CutPersonaAt(ctx, s.Endpoint, n.Relay); persona != "" { // Refuses asks for a policy
@@ -115,12 +115,12 @@ func (n Network) Survey(ctx context.Context, at egress.Endpoint) Survey {
 }
 
 // OtherScheme returns the URL at which a relay answers with https instead of http, or the reverse, or "" if none does.
-func (n Network) OtherScheme(ctx context.Context, at egress.Endpoint) string {
+func (n Network) OtherScheme(ctx context.Context, at safehttp.Endpoint) string {
 	scheme := "https://"
 	if at.Scheme == "https" {
 		scheme = "http://"
 	}
-	other, err := egress.ParseEndpoint(scheme + at.Authority() + at.Path)
+	other, err := safehttp.ParseEndpoint(scheme + at.Authority() + at.Path)
 	if err != nil {
 		return ""
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/internal/base/ipaddr"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 )
@@ -43,14 +43,14 @@ func (s Sender) hasNeighbours(address string) bool {
 
 // IsAtHome reports whether a relay is reachable only from its local network, judging by its address.
 func IsAtHome(address string) bool {
-	e, err := egress.ParseEndpoint(address)
+	e, err := safehttp.ParseEndpoint(address)
 	return err == nil && (status.KindOf(address).IsNear() || e.Scheme == "http" && !e.Onion())
 }
 
-// Foreign returns a client for a URL from a DID document. It follows the rules of egress, so that a DID cannot make
+// Foreign returns a client for a URL from a DID document. It follows the rules of safehttp, so that a DID cannot make
 // this machine call its own network. With private it may, also without TLS.
 func (n Network) Foreign(address string, private bool) (*client.Client, error) {
-	to, err := egress.ParseEndpoint(address)
+	to, err := safehttp.ParseEndpoint(address)
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func (n Network) Foreign(address string, private bool) (*client.Client, error) {
 }
 
 // allow returns nil if to may be called at the address a.
-func (n Network) allow(to egress.Endpoint, a netip.Addr, onInternet, private bool) error {
+func (n Network) allow(to safehttp.Endpoint, a netip.Addr, onInternet, private bool) error {
 	// Only the VPN knows the real address behind a placeholder, so treat the host as remote, as with a proxy.
 	elsewhere := onInternet || isPlaceholder(a) && !IsDirect(to.String())
 	switch {

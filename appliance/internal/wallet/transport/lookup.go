@@ -14,7 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/network/resolve"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -152,7 +152,7 @@ func isPlainOutside(address string) bool {
 }
 
 // Get implements resolve.Getter, under the rules of Foreign.
-func (d Directory) Get(ctx context.Context, from egress.Endpoint, mediaTypes string, accept func(document []byte) error) error {
+func (d Directory) Get(ctx context.Context, from safehttp.Endpoint, mediaTypes string, accept func(document []byte) error) error {
 	host, err := d.Foreign(from.String(), d.Private)
 	if err != nil {
 		return err
@@ -175,7 +175,7 @@ func (d Directory) Get(ctx context.Context, from egress.Endpoint, mediaTypes str
 	}
 	defer res.Body.Close()
 	if res.StatusCode != http.StatusOK {
-		return &egress.Failure{Party: egress.Relay, Status: res.StatusCode, Message: fmt.Sprint("its host answered ", res.StatusCode)}
+		return &safehttp.Failure{Party: safehttp.Relay, Status: res.StatusCode, Message: fmt.Sprint("its host answered ", res.StatusCode)}
 	}
 	document, err := io.ReadAll(http.MaxBytesReader(nil, res.Body, maxDocument))
 	if err != nil {

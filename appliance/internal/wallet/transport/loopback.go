@@ -14,7 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 )
 
 const (
@@ -26,7 +26,7 @@ const (
 
 // IsPlainLoopback reports whether address is an http URL on this machine.
 func IsPlainLoopback(address string) bool {
-	e, err := egress.ParseEndpoint(address)
+	e, err := safehttp.ParseEndpoint(address)
 	return err == nil && e.Scheme == "http" && cli.IsThisMachine(e.Host)
 }
 
@@ -89,7 +89,7 @@ func (t *loopbackTransport) CloseIdleConnections() {
 // It probes the port, because only root may read the service's settings. It tries a different port only if address has the
 // default port and that is closed: any other closed port may belong to a second relay that is down.
 func (n Network) afterHTTPS(ctx context.Context, address string) *client.Client {
-	at, _ := egress.ParseEndpoint(address) // it is a plain loopback address
+	at, _ := safehttp.ParseEndpoint(address) // it is a plain loopback address
 	plain, err := client.New(at.String())
 	if err != nil {
 		return nil
@@ -138,7 +138,7 @@ func overTLS(ctx context.Context, port, path string) *client.Client {
 // wasHere reports whether address may be the plain HTTP address that this machine's relay had before it got a certificate.
 func wasHere(address string, local config.Config) bool {
 	address, _ = cli.CutPersona(address)
-	e, err := egress.ParseEndpoint(address)
+	e, err := safehttp.ParseEndpoint(address)
 	usual := e.Path == "" || e.Path == usualPath || e.Path == local.BasePath
 	return err == nil && usual && IsPlainLoopback(address) && (e.Port == usualPort || e.Port == local.Port)
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 )
 
 // maxRedirects is how many redirects one call follows.
@@ -154,17 +154,17 @@ func (t *headerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // parseURI returns the endpoint of a URI, and the URL to post to. The URL keeps trailing slashes and the query, which an
-// egress.Endpoint cannot have.
-func parseURI(uri string) (to egress.Endpoint, written string, err error) {
+// safehttp.Endpoint cannot have.
+func parseURI(uri string) (to safehttp.Endpoint, written string, err error) {
 	uri, _, _ = strings.Cut(uri, "#")
 	base, _, _ := strings.Cut(uri, "?")
-	if to, err = egress.ParseEndpoint(base); err != nil {
-		return egress.Endpoint{}, "", err
+	if to, err = safehttp.ParseEndpoint(base); err != nil {
+		return safehttp.Endpoint{}, "", err
 	}
 	rest := uri[len(strings.TrimRight(base, "/")):]
 	written = to.String() + strings.ReplaceAll(rest, " ", "%20")
 	if _, err := url.Parse(written); err != nil {
-		return egress.Endpoint{}, "", egress.ErrEndpoint
+		return safehttp.Endpoint{}, "", safehttp.ErrEndpoint
 	}
 	return to, written, nil
 }
@@ -172,8 +172,8 @@ func parseURI(uri string) (to egress.Endpoint, written string, err error) {
 // followWithinOrigin follows a redirect to the same scheme, host and port, but that of a post only if it is a 307. It is for
 // http.Client.CheckRedirect.
 func followWithinOrigin(next *http.Request, via []*http.Request) error {
-	from, errFrom := egress.ParseEndpoint(via[0].URL.Scheme + "://" + via[0].URL.Host)
-	to, errTo := egress.ParseEndpoint(next.URL.Scheme + "://" + next.URL.Host)
+	from, errFrom := safehttp.ParseEndpoint(via[0].URL.Scheme + "://" + via[0].URL.Host)
+	to, errTo := safehttp.ParseEndpoint(next.URL.Scheme + "://" + next.URL.Host)
 	sameOrigin := errFrom == nil && errTo == nil && from == to && next.URL.User == nil
 	keepsRequest := via[0].Method == http.MethodGet || next.Response.StatusCode == http.StatusTemporaryRedirect
 	if !keepsRequest || !sameOrigin || len(via) > maxRedirects {
@@ -183,7 +183,7 @@ func followWithinOrigin(next *http.Request, via []*http.Request) error {
 }
 
 // foreign returns a client for another person's relay. written is the full URL from the DID document.
-func (s Sender) foreign(to egress.Endpoint, written string) (*client.Client, error) {
+func (s Sender) foreign(to safehttp.Endpoint, written string) (*client.Client, error) {
 	if s.Private || !s.hasNeighbours(to.String()) || !isUsual(written, "") {
 		return s.Foreign(to.String(), s.Private)
 	}
@@ -203,7 +203,7 @@ func (s Sender) foreign(to egress.Endpoint, written string) (*client.Client, err
 // URL may be on the local network, so that a DID cannot direct requests at a router or another local service.
 func isUsual(address, suffix string) bool {
 	base, hasSuffix := strings.CutSuffix(strings.TrimRight(address, "/"), suffix)
-	to, err := egress.ParseEndpoint(base)
+	to, err := safehttp.ParseEndpoint(base)
 	usual := "http://relay" + usualPath
 	relay, _ := cli.CutPersona(usual + strings.TrimPrefix(to.Path, usualPath))
 	return hasSuffix && err == nil && relay == usual

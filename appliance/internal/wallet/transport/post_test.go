@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 )
 
 func TestSendPostsToTheURIAsItIsWritten(t *testing.T) {
@@ -91,7 +91,7 @@ func TestThePlaceholderOfAVPNCountsAsTheInternet(t *testing.T) {
 		{"https://198.19.0.7", false, errPrivate},
 		{"http://198.19.0.7", true, nil},
 	} {
-		to, err := egress.ParseEndpoint(tt.endpoint)
+		to, err := safehttp.ParseEndpoint(tt.endpoint)
 		if err != nil {
 			t.Fatal(err)
 		}

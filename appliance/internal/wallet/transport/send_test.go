@@ -16,7 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 )
@@ -187,7 +187,7 @@ func TestPlainHTTPIsNotSentToTheInternet(t *testing.T) {
 }
 
 func TestParseRelayAddsTheScheme(t *testing.T) {
-	for typed, want := range map[string]egress.Endpoint{
+	for typed, want := range map[string]safehttp.Endpoint{
 		"Relay.example/":            {Scheme: "https", Host: "relay.example", Port: 443},
 		"pi.local:4236/didcomm":     {Scheme: "http", Host: "pi.local", Port: 4236, Path: "/didcomm"},
 		"192.168.1.20:4236":         {Scheme: "http", Host: "192.168.1.20", Port: 4236},

@@ -18,7 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/onion"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/policy"
@@ -202,9 +202,9 @@ func isAmong(address, basePath string, urls ...string) bool {
 
 // SameRelay reports whether two URLs name the same relay, with or without /didcomm and a persona.
 func SameRelay(a, b string) bool {
-	bare := func(address string) (egress.Endpoint, error) {
+	bare := func(address string) (safehttp.Endpoint, error) {
 		address, _ = cli.CutPersona(address)
-		e, err := egress.ParseEndpoint(address)
+		e, err := safehttp.ParseEndpoint(address)
 		if e.Host == "localhost" {
 			e.Host = "127.0.0.1"
 		}

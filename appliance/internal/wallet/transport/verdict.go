@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 )
 
 // Failure describes a failed delivery attempt. It is marked as temporary unless the refusal is permanent, the envelope is
@@ -68,7 +68,7 @@ func (c call) result() error {
 	if reason, ok := errors.AsType[forbidden](c.err); ok {
 		return fmt.Errorf("%s was not called, because %w", c.relay(), reason)
 	}
-	if errors.Is(c.err, egress.ErrEndpoint) {
+	if errors.Is(c.err, safehttp.ErrEndpoint) {
 		return fmt.Errorf("%s was not called: %w", c.relay(), c.err)
 	}
 	if c.err == nil {

@@ -1,7 +1,7 @@
 // Package didcomm has the HTTP calls of wallets and senders: deposit, challenge, fetch, remove,
 // deliver, notify and those for delivery policies. docs/clients/protocol.md describes them.
 //
-// It decodes requests, calls the packages mailbox, auth and outbound, and encodes their
+// It decodes requests, calls the packages mailbox, auth and deliver, and encodes their
 // results.
 //
 // This package is a part of the program holdmail. To deposit and fetch mail, begin with
@@ -20,12 +20,12 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/network/posting"
 	"github.com/holdmail/holdmail/appliance/internal/network/resolve"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/network/source"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
 	"github.com/holdmail/holdmail/appliance/internal/relay/auth"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/appliance/internal/relay/receipts"
 	"github.com/holdmail/holdmail/appliance/internal/relay/subscription"
@@ -57,7 +57,7 @@ type Verifier interface {
 	Verify(ctx context.Context, s auth.Redeemed) (did.ID, error)
 }
 
-// Outbound is the part of outbound.Service that this API calls.
+// Outbound is the part of deliver.Service that this API calls.
 type Outbound interface {
 	Deliver(ctx context.Context, endpoint string, packed []byte, limits ...quota.Limit) (ids []string, err error)
 }
@@ -136,7 +136,7 @@ type API struct {
 // their paths to it.
 func (a *API) Routes() []api.Route {
 	mailboxes := a.mailboxRoutes()
-	return slices.Concat(mailboxes, below(outbound.PersonaPath+":persona", mailboxes), a.archiveRoutes(), a.policyRoutes())
+	return slices.Concat(mailboxes, below(deliver.PersonaPath+":persona", mailboxes), a.archiveRoutes(), a.policyRoutes())
 }
 
 // mailboxRoutes returns the calls that every relay answers.
@@ -164,7 +164,7 @@ func (a *API) mailboxRoutes() []api.Route {
 
 // archiveRoutes returns the calls at the endpoint of the archives, where only deposits are possible.
 func (a *API) archiveRoutes() []api.Route {
-	return below(outbound.ArchivePath, withMethod(http.MethodPost, []api.Route{
+	return below(deliver.ArchivePath, withMethod(http.MethodPost, []api.Route{
 		{Path: "/", Class: ratelimit.Deposit, Handler: a.deposit(http.StatusAccepted, true)},
 		{Path: "/api/v1/messages", Class: ratelimit.Deposit, Handler: a.deposit(http.StatusOK, true)},
 	}))
@@ -223,10 +223,10 @@ func (a *API) Rules() []api.Rule {
 		{Is: storage.ErrUnavailable, Answer: unavailable(storage.ErrUnavailable.Error(), 10*time.Second)},
 		{Is: storage.ErrClosed, Answer: unavailable(storage.ErrClosed.Error(), 10*time.Second)},
 		{Is: membudget.ErrBusy, Answer: unavailable(membudget.ErrBusy.Error(), api.MemoryRetryAfter)},
-		{Is: egress.ErrNotHTTPS, Answer: api.Error{Status: http.StatusBadRequest, Message: egress.ErrNotHTTPS.Error()}},
-		{Is: egress.ErrEndpoint, Answer: api.Error{Status: http.StatusBadRequest}},
-		{Is: outbound.ErrBusy, Answer: unavailable(outbound.ErrBusy.Error(), 10*time.Second)},
-		{Is: outbound.ErrStopping, Answer: unavailable(outbound.ErrStopping.Error(), 10*time.Second)},
+		{Is: safehttp.ErrNotHTTPS, Answer: api.Error{Status: http.StatusBadRequest, Message: safehttp.ErrNotHTTPS.Error()}},
+		{Is: safehttp.ErrEndpoint, Answer: api.Error{Status: http.StatusBadRequest}},
+		{Is: deliver.ErrBusy, Answer: unavailable(deliver.ErrBusy.Error(), 10*time.Second)},
+		{Is: deliver.ErrStopping, Answer: unavailable(deliver.ErrStopping.Error(), 10*time.Second)},
 		{Is: subscription.ErrURL, Answer: api.Error{Status: http.StatusBadRequest, Message: subscription.ErrURL.Error()}},
 		{Is: subscription.ErrCode, Answer: api.Error{Status: http.StatusBadRequest, Message: subscription.ErrCode.Error()}},
 		{Is: subscription.ErrFull, Answer: tooMany(subscription.ErrFull.Error())},

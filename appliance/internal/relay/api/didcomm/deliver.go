@@ -9,7 +9,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/holdmail/holdmail/appliance/internal/network/posting"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
 )
@@ -39,7 +39,7 @@ func (a *API) deliver(w http.ResponseWriter, r *http.Request) error {
 		return api.JSON(w, http.StatusBadRequest, map[string]string{"error": verdict.BadEndpoint})
 	}
 	ids, err := a.Outbound.Deliver(withReceipts(w, r), endpoint, packed, limits(a.DeliverLimits, r)...)
-	if f, ok := errors.AsType[*egress.Failure](err); ok {
+	if f, ok := errors.AsType[*safehttp.Failure](err); ok {
 		f.Limit.Set(w.Header())
 		if f.ByRelay {
 			w.Header().Set(posting.RefusedWithHeader, strconv.Itoa(f.Status))
@@ -60,9 +60,9 @@ func (a *API) deliver(w http.ResponseWriter, r *http.Request) error {
 //
 // If the other relay has refused the envelope, the client gets the words of the reference
 // relay. They contain the host of the endpoint, so they are not logged.
-func failedDelivery(endpoint string, f *egress.Failure) *api.Error {
+func failedDelivery(endpoint string, f *safehttp.Failure) *api.Error {
 	e := &api.Error{Status: http.StatusBadGateway, Message: f.Message, RetryAfter: f.RetryAfter, Cause: f.Cause}
-	to, err := egress.ParseEndpoint(endpoint)
+	to, err := safehttp.ParseEndpoint(endpoint)
 	if err != nil || f.Status == 0 {
 		return e
 	}

@@ -10,15 +10,15 @@ import (
 	"testing"
 	"time"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api/didcomm"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/ratelimit/quota"
 	"github.com/holdmail/holdmail/storage"
 )
 
-var _ didcomm.Outbound = (*outbound.Service)(nil)
+var _ didcomm.Outbound = (*deliver.Service)(nil)
 
 // outboundRecorder records the deliveries that the API starts.
 type outboundRecorder struct {
@@ -108,16 +108,16 @@ func TestResponsesToFailedDeliveries(t *testing.T) {
 		message string
 		retry   int
 	}{
-		{&egress.Failure{Party: egress.Host, Message: "the host is unreachable", Cause: errors.New("dial tcp 10.0.0.1:443")}, 502, "the host is unreachable", 0},
-		{&egress.Failure{Party: egress.Relay, Message: "the endpoint answered 503", Status: 503, RetryAfter: 7 * time.Second}, 502, "delivery to relay.example:8443 failed: 503", 7},
-		{&egress.Failure{Party: egress.Relay, Message: "the endpoint redirects", Status: 307}, 502, "delivery to relay.example:8443 failed: endpoint redirected (307); redirects are not followed", 0},
-		{&egress.Failure{Party: egress.Relay, Message: "the endpoint did not answer in time"}, 502, "the endpoint did not answer in time", 0},
-		{egress.ErrEndpoint, 400, "invalid endpoint URL", 0},
-		{fmt.Errorf("%w: its port is not valid", egress.ErrEndpoint), 400, "invalid endpoint URL: its port is not valid", 0},
-		{fmt.Errorf("%w: %w", egress.ErrEndpoint, egress.ErrNotHTTPS), 400, "clearnet endpoint must use https", 0},
+		{&safehttp.Failure{Party: safehttp.Host, Message: "the host is unreachable", Cause: errors.New("dial tcp 10.0.0.1:443")}, 502, "the host is unreachable", 0},
+		{&safehttp.Failure{Party: safehttp.Relay, Message: "the endpoint answered 503", Status: 503, RetryAfter: 7 * time.Second}, 502, "delivery to relay.example:8443 failed: 503", 7},
+		{&safehttp.Failure{Party: safehttp.Relay, Message: "the endpoint redirects", Status: 307}, 502, "delivery to relay.example:8443 failed: endpoint redirected (307); redirects are not followed", 0},
+		{&safehttp.Failure{Party: safehttp.Relay, Message: "the endpoint did not answer in time"}, 502, "the endpoint did not answer in time", 0},
+		{safehttp.ErrEndpoint, 400, "invalid endpoint URL", 0},
+		{fmt.Errorf("%w: its port is not valid", safehttp.ErrEndpoint), 400, "invalid endpoint URL: its port is not valid", 0},
+		{fmt.Errorf("%w: %w", safehttp.ErrEndpoint, safehttp.ErrNotHTTPS), 400, "clearnet endpoint must use https", 0},
 		{fmt.Errorf("%w: it is not valid JSON", mailbox.ErrNotEnvelope), 400, "not a DIDComm encrypted envelope: it is not valid JSON", 0},
-		{outbound.ErrBusy, 503, "too many deliveries are under way", 10},
-		{outbound.ErrStopping, 503, "this relay is stopping", 10},
+		{deliver.ErrBusy, 503, "too many deliveries are under way", 10},
+		{deliver.ErrStopping, 503, "this relay is stopping", 10},
 		{storage.ErrFull, 429, "mailbox full", 60}, // a mailbox of this relay
 	} {
 		t.Run(tt.message, func(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/network/posting"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox/parts"
 	"github.com/holdmail/holdmail/appliance/internal/relay/request"
@@ -147,12 +147,12 @@ type labelMembers struct{ tag, ttl jsontext.Value }
 
 // labelsOf returns what the sender says about an envelope: in the path, in headers and in the body.
 func labelsOf(r *http.Request, m labelMembers) (l mailbox.Labels, err error) {
-	l = outbound.RouteLabels(r.Header)
+	l = deliver.RouteLabels(r.Header)
 	l.Persona = r.PathValue("persona")
-	if l.Tag, err = tagOf(m.tag, r.Header.Get(outbound.TagHeader)); err != nil {
+	if l.Tag, err = tagOf(m.tag, r.Header.Get(deliver.TagHeader)); err != nil {
 		return l, refusal(http.StatusBadRequest, policy.CodeTag, err.Error())
 	}
-	ttl := r.Header.Get(outbound.TTLHeader)
+	ttl := r.Header.Get(deliver.TTLHeader)
 	if isGiven(m.ttl) && !isZero(m.ttl) {
 		var isText bool
 		if ttl, isText = api.String(m.ttl); !isText {

@@ -14,26 +14,26 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
-	queue "github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
-	turnedaway "github.com/holdmail/holdmail/appliance/internal/relay/losses"
+	"github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
+	"github.com/holdmail/holdmail/appliance/internal/relay/losses"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
 	"github.com/holdmail/holdmail/storage"
 )
 
-// Queue is the part of queue.Service that this API calls.
+// Queue is the part of hookqueue.Service that this API calls.
 type Queue interface {
 	Registered(ctx context.Context, hook storage.Hook) (bool, error)
-	Register(ctx context.Context, registrations []queue.Registration) error
-	Deliver(ctx context.Context, hook storage.Hook, plaintext []byte) (*queue.PendingAnswer, error)
-	Next(ctx context.Context, poll queue.Poll) ([]queue.Leased, error)
-	Release(batch []queue.Leased)
+	Register(ctx context.Context, registrations []hookqueue.Registration) error
+	Deliver(ctx context.Context, hook storage.Hook, plaintext []byte) (*hookqueue.PendingAnswer, error)
+	Next(ctx context.Context, poll hookqueue.Poll) ([]hookqueue.Leased, error)
+	Release(batch []hookqueue.Leased)
 	Sealed(ctx context.Context, id string) ([]byte, error)
 	Acknowledge(ctx context.Context, ids []string, answers map[string]webhook.Response) (removed int, err error)
-	Status(ctx context.Context) (queue.Status, error)
+	Status(ctx context.Context) (hookqueue.Status, error)
 }
 
-// ConchQueue is the part of queue.Service that only the calls of a Conch gateway need.
+// ConchQueue is the part of hookqueue.Service that only the calls of a Conch gateway need.
 type ConchQueue interface {
 	CountHooks(ctx context.Context) (int, error)
 }
@@ -57,8 +57,8 @@ type HomeComputer struct {
 	Queue      Queue
 	Setup      Setup
 	Budgets    Budgets
-	TurnedAway *turnedaway.Tally // counts what is refused or expires; may be nil
-	Conch      ConchQueue        // nil unless the computer is a Conch gateway, which has Conch's formats
+	TurnedAway *losses.Tally // counts what is refused or expires; may be nil
+	Conch      ConchQueue    // nil unless the computer is a Conch gateway, which has Conch's formats
 }
 
 // Options configure an API.
@@ -152,7 +152,7 @@ func (a *API) Rules() []api.Rule {
 		{Is: storage.ErrNotAnswering, Answer: unavailable(storage.ErrNotAnswering.Error(), time.Minute)},
 		{Is: storage.ErrUnavailable, Answer: unavailable(storage.ErrUnavailable.Error(), 10*time.Second)},
 		{Is: storage.ErrClosed, Answer: unavailable(storage.ErrClosed.Error(), 10*time.Second)},
-		{Is: queue.ErrClock, Answer: unavailable(queue.ErrClock.Error(), time.Minute)},
+		{Is: hookqueue.ErrClock, Answer: unavailable(hookqueue.ErrClock.Error(), time.Minute)},
 		{Is: membudget.ErrBusy, Answer: unavailable(membudget.ErrBusy.Error(), busyRetryAfter)},
 		{Is: membudget.ErrPreempted, Answer: unavailable(membudget.ErrPreempted.Error(), busyRetryAfter)},
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/conch"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
-	queue "github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
+	"github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/storage"
 )
@@ -46,7 +46,7 @@ func (c *computer) conchRegister(w http.ResponseWriter, r *http.Request) error {
 }
 
 // parseTags returns each hook once.
-func parseTags(body []byte) (registrations []queue.Registration, err error) {
+func parseTags(body []byte) (registrations []hookqueue.Registration, err error) {
 	tags, err := member(body, "tags")
 	if err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func parseTags(body []byte) (registrations []queue.Registration, err error) {
 	ok := api.Strings(tags, func(text string) {
 		count++
 		hook, isTag := parseTag(text)
-		r := queue.Registration{Hook: hook}
+		r := hookqueue.Registration{Hook: hook}
 		valid = valid && isTag && count <= maxTags
 		if valid && !slices.Contains(registrations, r) {
 			registrations = append(registrations, r)
@@ -90,7 +90,7 @@ const maxConchWait = 25 * time.Second
 
 // conchNext is next for a Conch gateway.
 func (c *computer) conchNext(w http.ResponseWriter, r *http.Request) error {
-	batch, err := c.Queue.Next(r.Context(), queue.Poll{Max: queue.MaxBatch, Wait: conchWait(r.URL.Query().Get("wait"))})
+	batch, err := c.Queue.Next(r.Context(), hookqueue.Poll{Max: hookqueue.MaxBatch, Wait: conchWait(r.URL.Query().Get("wait"))})
 	if err != nil {
 		return err
 	}
@@ -111,7 +111,7 @@ func conchWait(text string) time.Duration {
 }
 
 // writeItems writes {"items":[...],"depth":1}.
-func (c *computer) writeItems(ctx context.Context, w http.ResponseWriter, batch []queue.Leased) error {
+func (c *computer) writeItems(ctx context.Context, w http.ResponseWriter, batch []hookqueue.Leased) error {
 	queued, err := c.Queue.Status(ctx)
 	if err != nil {
 		return err
@@ -120,7 +120,7 @@ func (c *computer) writeItems(ctx context.Context, w http.ResponseWriter, batch 
 }
 
 // writeItem writes one delivery. out keeps the first error until Flush.
-func writeItem(out *bufio.Writer, l queue.Leased, sealed []byte) {
+func writeItem(out *bufio.Writer, l hookqueue.Leased, sealed []byte) {
 	split := min(conch.EncapsulatedBytes, len(sealed))
 	fmt.Fprintf(out, `{"id":"%s","receivedAt":%d,"enc":"`, l.ID, l.Received.UnixMilli())
 	writeBase64(out, base64.RawURLEncoding, sealed[:split])

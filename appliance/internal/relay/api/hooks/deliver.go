@@ -14,7 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
-	queue "github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
+	"github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
 	"github.com/holdmail/holdmail/appliance/internal/relay/request"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
@@ -57,7 +57,7 @@ func (a *API) deliver(w http.ResponseWriter, r *http.Request) error {
 }
 
 // accept charges a request to a registered hook, and stores it.
-func (c *computer) accept(r *http.Request, hook storage.Hook) (*queue.PendingAnswer, error) {
+func (c *computer) accept(r *http.Request, hook storage.Hook) (*hookqueue.PendingAnswer, error) {
 	giveBack, err := c.admit(r, hook)
 	if err != nil {
 		return nil, err
@@ -71,7 +71,7 @@ func (c *computer) accept(r *http.Request, hook storage.Hook) (*queue.PendingAns
 
 // store reads a request and puts it in the queue. The body itself can be freed when this calls
 // Deliver, so that at most two copies are in memory.
-func (c *computer) store(r *http.Request, hook storage.Hook) (*queue.PendingAnswer, error) {
+func (c *computer) store(r *http.Request, hook storage.Hook) (*hookqueue.PendingAnswer, error) {
 	plaintext, err := c.plaintext(r)
 	if err != nil {
 		return nil, err

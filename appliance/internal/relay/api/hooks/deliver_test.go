@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
-	queue "github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
+	"github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
 	"github.com/holdmail/holdmail/appliance/internal/relay/request"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
 	"github.com/holdmail/holdmail/storage"
@@ -24,7 +24,7 @@ type acceptingQueue struct{ Queue }
 
 func (acceptingQueue) Registered(context.Context, storage.Hook) (bool, error) { return true, nil }
 
-func (acceptingQueue) Deliver(context.Context, storage.Hook, []byte) (*queue.PendingAnswer, error) {
+func (acceptingQueue) Deliver(context.Context, storage.Hook, []byte) (*hookqueue.PendingAnswer, error) {
 	return nil, nil
 }
 
@@ -93,7 +93,7 @@ func TestDeliveryIsNotChargedWhenMemoryIsShort(t *testing.T) {
 }
 
 // forgetfulStore has no hooks, and keeps no delivery. It is also a Sealer.
-type forgetfulStore struct{ queue.Store }
+type forgetfulStore struct{ hookqueue.Store }
 
 func (forgetfulStore) Registered(context.Context) ([]storage.Hook, error) { return nil, nil }
 func (forgetfulStore) Reserve() (string, time.Time, error) {
@@ -107,7 +107,7 @@ func (forgetfulStore) List(context.Context, string) iter.Seq2[storage.StoredDeli
 }
 
 // anyHook is a queue that has every hook.
-type anyHook struct{ *queue.Service }
+type anyHook struct{ *hookqueue.Service }
 
 func (anyHook) Registered(context.Context, storage.Hook) (bool, error) { return true, nil }
 
@@ -115,12 +115,12 @@ func (anyHook) Registered(context.Context, storage.Hook) (bool, error) { return 
 func TestImpatientSenderIsAnsweredInTime(t *testing.T) {
 	for header, want := range map[string]time.Duration{"X-Gitea-Delivery": 4 * time.Second, "X-Github-Delivery": 10 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			q, err := queue.Open(t.Context(), queue.Options{Store: forgetfulStore{}, Sealer: forgetfulStore{}, MaxLive: 1, MaxPolls: 1})
+			q, err := hookqueue.Open(t.Context(), hookqueue.Options{Store: forgetfulStore{}, Sealer: forgetfulStore{}, MaxLive: 1, MaxPolls: 1})
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer q.End()
-			go q.Next(t.Context(), queue.Poll{Max: 1, Wait: time.Minute})
+			go q.Next(t.Context(), hookqueue.Poll{Max: 1, Wait: time.Minute})
 			memory := membudget.NewBudget(1 << 20)
 			memory.MaxWaiting = 1
 			other := memory.Open(nil)

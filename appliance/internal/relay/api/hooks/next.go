@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	queue "github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
+	"github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -31,11 +31,11 @@ func (c *computer) next(w http.ResponseWriter, r *http.Request) error {
 	}
 	running := time.Since(c.started)
 	batch, err := c.Queue.Next(r.Context(), poll)
-	register := errors.Is(err, queue.ErrOtherHooks)
+	register := errors.Is(err, hookqueue.ErrOtherHooks)
 	if err != nil && !register {
 		return err
 	}
-	write := func(out *bufio.Writer, l queue.Leased, sealed []byte) { c.writeLeased(out, l, sealed, running) }
+	write := func(out *bufio.Writer, l hookqueue.Leased, sealed []byte) { c.writeLeased(out, l, sealed, running) }
 	form := batchForm{`{"deliveries":[`, write, `]}`}
 	if register {
 		form.after = `],"register":true}`
@@ -47,33 +47,33 @@ func (c *computer) next(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func parsePoll(query string) (poll queue.Poll, err error) {
+func parsePoll(query string) (poll hookqueue.Poll, err error) {
 	values, err := url.ParseQuery(query)
 	if err != nil {
-		return queue.Poll{}, badRequest("the query is malformed")
+		return hookqueue.Poll{}, badRequest("the query is malformed")
 	}
 	wait, ok := number(values, "wait", 0, int(maxWait.Seconds()))
 	if !ok {
-		return queue.Poll{}, badRequest(fmt.Sprintf("wait must be a whole number of seconds from 0 to %d", int(maxWait.Seconds())))
+		return hookqueue.Poll{}, badRequest(fmt.Sprintf("wait must be a whole number of seconds from 0 to %d", int(maxWait.Seconds())))
 	}
-	if poll.Max, ok = number(values, "max", queue.MaxBatch, queue.MaxBatch); !ok {
-		return queue.Poll{}, badRequest(fmt.Sprintf("max must be a whole number from 0 to %d", queue.MaxBatch))
+	if poll.Max, ok = number(values, "max", hookqueue.MaxBatch, hookqueue.MaxBatch); !ok {
+		return hookqueue.Poll{}, badRequest(fmt.Sprintf("max must be a whole number from 0 to %d", hookqueue.MaxBatch))
 	}
 	poll.Wait = time.Duration(wait) * time.Second
 	if poll.Renew, ok = parseIDList(values.Get("holding")); !ok {
-		return queue.Poll{}, badRequest(fmt.Sprintf("holding must be up to %d ids of deliveries, separated by commas", maxHolding))
+		return hookqueue.Poll{}, badRequest(fmt.Sprintf("holding must be up to %d ids of deliveries, separated by commas", maxHolding))
 	}
 	if values.Has("registered") {
 		digest, ok := parseHook(values.Get("registered")) // it has the same form
 		if !ok {
-			return queue.Poll{}, badRequest("registered must be a SHA-256 in hex")
+			return hookqueue.Poll{}, badRequest("registered must be a SHA-256 in hex")
 		}
-		poll.Hooks = new(queue.Digest(digest))
+		poll.Hooks = new(hookqueue.Digest(digest))
 	}
 	if values.Has("now") {
 		millis, err := strconv.ParseInt(values.Get("now"), 10, 48)
 		if err != nil {
-			return queue.Poll{}, badRequest("now must be a time in Unix milliseconds")
+			return hookqueue.Poll{}, badRequest("now must be a time in Unix milliseconds")
 		}
 		poll.Time = time.UnixMilli(millis)
 	}
@@ -104,7 +104,7 @@ func parseIDList(list string) (ids []string, ok bool) {
 }
 
 // writeLeased writes one delivery, of a relay that had been running for a time before the lease. out keeps the first error until Flush.
-func (c *computer) writeLeased(out *bufio.Writer, l queue.Leased, sealed []byte, running time.Duration) {
+func (c *computer) writeLeased(out *bufio.Writer, l hookqueue.Leased, sealed []byte, running time.Duration) {
 	waited := max(c.TTL-l.Left, 0)
 	fmt.Fprintf(out, `{"id":"%s","hook":"%x","receivedAt":%d,"waitedMs":%d,"restarted":%t,"live":%t,"attempt":%d,"sealed":"`,
 		l.ID, l.Hook, l.Received.UnixMilli(), waited.Milliseconds(), waited >= running, l.Live, l.Attempt)
@@ -115,13 +115,13 @@ func (c *computer) writeLeased(out *bufio.Writer, l queue.Leased, sealed []byte,
 // batchForm is the JSON of an answer with a list of deliveries.
 type batchForm struct {
 	before string
-	each   func(out *bufio.Writer, l queue.Leased, sealed []byte)
+	each   func(out *bufio.Writer, l hookqueue.Leased, sealed []byte)
 	after  string
 }
 
 // writeBatch writes the answer to a poll with one delivery in memory at a time. It returns nil
 // only if everything was sent and the client is still connected.
-func (c *computer) writeBatch(ctx context.Context, w http.ResponseWriter, batch []queue.Leased, form batchForm) error {
+func (c *computer) writeBatch(ctx context.Context, w http.ResponseWriter, batch []hookqueue.Leased, form batchForm) error {
 	w.Header().Set("Content-Type", "application/json")
 	out := bufio.NewWriterSize(w, 32<<10)
 	out.WriteString(form.before)

@@ -12,7 +12,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
-	queue "github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
+	"github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -42,7 +42,7 @@ func (c *computer) register(w http.ResponseWriter, r *http.Request) error {
 }
 
 // replaceHooks returns a 409 if a hook belongs to another home computer.
-func (c *computer) replaceHooks(ctx context.Context, registrations []queue.Registration) error {
+func (c *computer) replaceHooks(ctx context.Context, registrations []hookqueue.Registration) error {
 	err := c.Queue.Register(ctx, registrations)
 	if taken, ok := errors.AsType[storage.TakenError](err); ok {
 		return &api.Error{Status: http.StatusConflict, Message: taken.Error()}
@@ -52,7 +52,7 @@ func (c *computer) replaceHooks(ctx context.Context, registrations []queue.Regis
 
 // parseRegistrations reads the body of a register call. It refuses a body without the member
 // hooks: a mistake in its name must not remove all hooks.
-func parseRegistrations(body []byte) ([]queue.Registration, error) {
+func parseRegistrations(body []byte) ([]hookqueue.Registration, error) {
 	var hooks, deadlines jsontext.Value
 	err := api.Object(body, func(name string, value jsontext.Value) {
 		switch name {
@@ -72,13 +72,13 @@ func parseRegistrations(body []byte) ([]queue.Registration, error) {
 	return registrations, parseDeadlines(deadlines, registrations)
 }
 
-func parseHooks(hooks jsontext.Value) (registrations []queue.Registration, err error) {
+func parseHooks(hooks jsontext.Value) (registrations []hookqueue.Registration, err error) {
 	valid := true
 	ok := api.Strings(hooks, func(text string) {
 		hook, ok := parseHook(text)
 		valid = valid && ok
 		if valid && len(registrations) <= maxHooks {
-			registrations = append(registrations, queue.Registration{Hook: hook})
+			registrations = append(registrations, hookqueue.Registration{Hook: hook})
 		}
 	})
 	if !ok || !valid {
@@ -99,7 +99,7 @@ func parseHook(text string) (hook storage.Hook, ok bool) {
 }
 
 // parseDeadlines sets the AnswerWait of the registrations that have a deadline.
-func parseDeadlines(deadlines jsontext.Value, registrations []queue.Registration) error {
+func parseDeadlines(deadlines jsontext.Value, registrations []hookqueue.Registration) error {
 	index := make(map[storage.Hook]int, len(registrations))
 	for i, r := range registrations {
 		index[r.Hook] = i
@@ -115,7 +115,7 @@ func parseDeadlines(deadlines jsontext.Value, registrations []queue.Registration
 		}
 	})
 	if err != nil || !valid {
-		return badRequest(fmt.Sprintf("deadlines must map hashes of registered hooks to seconds, above 0 and up to %v", queue.MaxAnswerWait.Seconds()))
+		return badRequest(fmt.Sprintf("deadlines must map hashes of registered hooks to seconds, above 0 and up to %v", hookqueue.MaxAnswerWait.Seconds()))
 	}
 	return nil
 }
@@ -126,7 +126,7 @@ func parseWait(value jsontext.Value) (time.Duration, bool) {
 		return 0, false
 	}
 	seconds, err := strconv.ParseFloat(string(value), 64)
-	if err != nil || seconds <= 0 || seconds > queue.MaxAnswerWait.Seconds() {
+	if err != nil || seconds <= 0 || seconds > hookqueue.MaxAnswerWait.Seconds() {
 		return 0, false
 	}
 	return max(time.Duration(seconds*float64(time.Second)), 1), true

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
-	queue "github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
+	"github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
 	"github.com/holdmail/holdmail/appliance/internal/relay/losses"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -50,7 +50,7 @@ func (c *computer) status(w http.ResponseWriter, r *http.Request) error {
 }
 
 // oldest returns when the oldest delivery was received, in Unix milliseconds, or nil.
-func oldest(queued queue.Status) *int64 {
+func oldest(queued hookqueue.Status) *int64 {
 	if queued.Oldest.IsZero() {
 		return nil
 	}

@@ -8,7 +8,7 @@ import (
 	"unicode"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
 )
 
@@ -87,9 +87,9 @@ type Target struct {
 // Targets returns the endpoints that belong to one of the roots, in the order of the roots.
 func Targets(roots, endpoints []string) (all []Target) {
 	for _, root := range roots {
-		own, _ := egress.ParseEndpoint(root) // the zero value matches nothing
+		own, _ := safehttp.ParseEndpoint(root) // the zero value matches nothing
 		for _, endpoint := range endpoints {
-			e, err := egress.ParseEndpoint(endpoint)
+			e, err := safehttp.ParseEndpoint(endpoint)
 			sameOrigin := err == nil && e.Scheme == own.Scheme && e.Host == own.Host && e.Port == own.Port
 			if sameOrigin && strings.HasPrefix(e.Path+"/", own.Path+"/") {
 				all = append(all, Target{Endpoint: endpoint, Root: root, Host: own.Host})

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload"
 	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload/parcel"
@@ -55,11 +55,11 @@ type places struct {
 	Archives []string `json:"accepted_archives"`
 }
 
-// resolveBound tells another relay that send will deliver an alias to the DID in outbound.RecipientHeader. It leaves
+// resolveBound tells another relay that send will deliver an alias to the DID in deliver.RecipientHeader. It leaves
 // requests without that header to next.
 func (a *API) resolveBound(next api.Handler) api.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		bound := outbound.RouteLabels(r.Header).Recipient
+		bound := deliver.RouteLabels(r.Header).Recipient
 		if bound == "" {
 			return next(w, r)
 		}
@@ -84,10 +84,10 @@ func checkPlainJSON(h http.Header) error {
 // labelsOf returns what another relay says about an envelope. It needs no proof, because it can only shorten the way
 // and the life of the envelope, or name a DID that the sender could have put into it.
 func labelsOf(h http.Header) (l mailbox.Labels, err error) {
-	l = outbound.RouteLabels(h)
-	if ttl := h.Get(outbound.TTLHeader); ttl != "" {
+	l = deliver.RouteLabels(h)
+	if ttl := h.Get(deliver.TTLHeader); ttl != "" {
 		if l.TTL, err = policy.ParseTTL(ttl); err != nil {
-			return l, openpayload.InvalidTTL.Errorf("%s: %v", outbound.TTLHeader, err)
+			return l, openpayload.InvalidTTL.Errorf("%s: %v", deliver.TTLHeader, err)
 		}
 	}
 	return l, nil

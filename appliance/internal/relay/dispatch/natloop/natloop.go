@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/services"
 	"github.com/holdmail/holdmail/appliance/outgoing"
@@ -20,28 +20,28 @@ import (
 
 // Domains are the earlier domains of a relay.
 type Domains struct {
-	Endpoints []egress.Endpoint
-	Names     map[did.ID]egress.Endpoint // the relay's DIDs at these domains
+	Endpoints []safehttp.Endpoint
+	Names     map[did.ID]safehttp.Endpoint // the relay's DIDs at these domains
 	MainHost  string
 	Rule      outgoing.Rule
 	Probe     outgoing.NATProbe
 }
 
 // isBlocked reports whether an endpoint leads here, and the router keeps this relay from reaching it.
-func (d *Domains) isBlocked(ctx context.Context, to egress.Endpoint) bool {
-	_, isEarlier := outbound.LabelsAt(d.Endpoints, to)
+func (d *Domains) isBlocked(ctx context.Context, to safehttp.Endpoint) bool {
+	_, isEarlier := deliver.LabelsAt(d.Endpoints, to)
 	return isEarlier && d.Probe(ctx, d.Rule, to.String(), d.MainHost)
 }
 
 // Outbound also stores the envelopes for an endpoint that is blocked.
 type Outbound struct {
-	*outbound.Service
+	*deliver.Service
 	Domains *Domains
 }
 
 // Deliver implements didcomm.Outbound.
 func (o Outbound) Deliver(ctx context.Context, endpoint string, packed []byte, limits ...quota.Limit) ([]string, error) {
-	if to, err := egress.ParseEndpoint(endpoint); err == nil && !slices.Contains(o.OwnEndpoints, to) && o.Domains.isBlocked(ctx, to) {
+	if to, err := safehttp.ParseEndpoint(endpoint); err == nil && !slices.Contains(o.OwnEndpoints, to) && o.Domains.isBlocked(ctx, to) {
 		to.Host = o.Domains.MainHost
 		endpoint = to.String()
 	}

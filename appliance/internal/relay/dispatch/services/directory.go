@@ -15,8 +15,8 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/network/resolve"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/policy"
 )
 
@@ -37,14 +37,14 @@ type Directory struct {
 	Resolver  Resolver
 	Local     map[string]Resolver  // by DID method: resolvers that take the place of Resolver
 	Names     []did.ID             // of this relay, besides policy.Here
-	Endpoints []egress.Endpoint    // of this relay
+	Endpoints []safehttp.Endpoint  // of this relay
 	Allow     policy.EndpointRules // for the endpoints of other relays
 }
 
 // Place is where a service takes envelopes.
 type Place struct {
-	Here      bool              // at this relay
-	Endpoints []egress.Endpoint // at another one, in the order in which to try them
+	Here      bool                // at this relay
+	Endpoints []safehttp.Endpoint // at another one, in the order in which to try them
 }
 
 // Here reports whether t names a service of this relay. It makes no request.
@@ -101,8 +101,8 @@ func (d *Directory) place(s did.Service) (Place, error) {
 	reason := errors.New("it has no endpoint for envelopes without further encryption")
 	var found Place
 	for _, uri := range s.Endpoints {
-		to, err := egress.ParseEndpoint(uri)
-		if _, own := outbound.LabelsAt(d.Endpoints, to); err == nil && own {
+		to, err := safehttp.ParseEndpoint(uri)
+		if _, own := deliver.LabelsAt(d.Endpoints, to); err == nil && own {
 			return Place{Here: true}, nil
 		}
 		if err == nil {

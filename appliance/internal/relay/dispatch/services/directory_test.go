@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/network/resolve"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/services"
 	"github.com/holdmail/holdmail/appliance/policy"
 )
@@ -41,7 +41,7 @@ func newDirectory(t testing.TB) *services.Directory {
 	t.Helper()
 	d := &services.Directory{Allow: policy.EndpointRules{Onion: true}}
 	for _, endpoint := range []string{"https://own.example/didcomm", "http://" + onion + "/didcomm"} {
-		own, err := egress.ParseEndpoint(endpoint)
+		own, err := safehttp.ParseEndpoint(endpoint)
 		if err != nil {
 			t.Fatal(err)
 		}

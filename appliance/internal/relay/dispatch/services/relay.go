@@ -2,7 +2,7 @@ package services
 
 import (
 	"github.com/holdmail/holdmail/appliance/did"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/policy"
 )
 
@@ -26,7 +26,7 @@ func servicesAt(endpoint string) []did.Service {
 	return []did.Service{
 		service("#relay", policy.RelayService, endpoint),
 		service("#cache", policy.CacheService, endpoint),
-		service("#archive", policy.ArchiveService, endpoint+outbound.ArchivePath),
+		service("#archive", policy.ArchiveService, endpoint+deliver.ArchivePath),
 		service("#didcomm", policy.DIDCommService, endpoint),
 	}
 }

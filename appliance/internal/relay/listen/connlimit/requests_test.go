@@ -13,7 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/footprint"
 	"github.com/holdmail/holdmail/appliance/internal/network/source"
 	"github.com/holdmail/holdmail/appliance/internal/relay/request"
-	figures "github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/appliance/status"
 )
 
 // from returns a handler for requests that a proxy passes on for the client named in the Host header.
@@ -35,13 +35,13 @@ func TestOneClientOfAProxyCannotUseUpWhatAllShare(t *testing.T) {
 			return func(client string) int {
 				c := s.dial(t)
 				c.write(t, "GET /wait HTTP/1.1\r\nHost: "+client+"\r\n\r\n")
-				return status(http.ReadResponse(c.answers, nil))
+				return statusOf(http.ReadResponse(c.answers, nil))
 			}
 		}},
 		{"HTTP/2", func(t testing.TB, s server) func(string) int {
 			c := s.dial(t).http2(t)
-			_ = status(c.Get("http://proxy/")) // opens the connection
-			synctest.Wait()                    // until the transport has put it into its pool; a second dial would get the same pipe
+			_ = statusOf(c.Get("http://proxy/")) // opens the connection
+			synctest.Wait()                      // until the transport has put it into its pool; a second dial would get the same pipe
 			return func(client string) int {
 				r, err := http.NewRequest(http.MethodGet, "http://proxy/wait", nil)
 				if err != nil {
@@ -49,7 +49,7 @@ func TestOneClientOfAProxyCannotUseUpWhatAllShare(t *testing.T) {
 					return 0
 				}
 				r.Host = client
-				return status(c.Do(r))
+				return statusOf(c.Do(r))
 			}
 		}},
 	} {
@@ -85,7 +85,7 @@ func TestOneClientOfAProxyCannotUseUpWhatAllShare(t *testing.T) {
 	}
 }
 
-func status(answer *http.Response, err error) int {
+func statusOf(answer *http.Response, err error) int {
 	if err != nil {
 		return 0
 	}
@@ -222,8 +222,8 @@ func TestRefusalsAreDelayedWhileMoreThanHalfOfTheConnectionsAreOpen(t *testing.T
 }
 
 func TestRefusedRequestsAreCounted(t *testing.T) {
-	refusals := figures.NewRefusals()
-	traffic, err := figures.OpenTraffic("")
+	refusals := status.NewRefusals()
+	traffic, err := status.OpenTraffic("")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,7 +22,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	ingress "github.com/holdmail/holdmail/appliance/internal/relay/listen"
+	"github.com/holdmail/holdmail/appliance/internal/relay/listen"
 	"github.com/holdmail/holdmail/appliance/internal/relay/listen/certificate"
 	"github.com/holdmail/holdmail/appliance/internal/relay/listen/connlimit"
 	"github.com/holdmail/holdmail/appliance/internal/relay/request"
@@ -77,7 +77,7 @@ func openACME(c config.Config, log *slog.Logger) (*Set, error) {
 	if c.HTTPS.ChallengePort != 0 {
 		address := net.JoinHostPort(c.BindAddress, strconv.Itoa(int(c.HTTPS.ChallengePort)))
 		var err error
-		if all.http01, err = ingress.ListenHTTP01(address); err != nil {
+		if all.http01, err = listen.ListenHTTP01(address); err != nil {
 			return nil, err
 		}
 	}

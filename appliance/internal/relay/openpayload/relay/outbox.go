@@ -4,8 +4,8 @@ import (
 	"context"
 	"strings"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/services"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
@@ -16,9 +16,9 @@ import (
 	"github.com/holdmail/holdmail/storage"
 )
 
-// Poster is the part of outbound.Service that this package calls.
+// Poster is the part of deliver.Service that this package calls.
 type Poster interface {
-	Post(ctx context.Context, to egress.Endpoint, m egress.Message, limits ...quota.Limit) error
+	Post(ctx context.Context, to safehttp.Endpoint, m safehttp.Message, limits ...quota.Limit) error
 }
 
 // Outbox lets package dispatch send parcels on. It takes a whole parcel for one envelope.
@@ -58,6 +58,6 @@ func (o outbox) Locate(ctx context.Context, t policy.Target, step string) (servi
 }
 
 // Load implements dispatch.Sender. A parcel moves to a shelf without being read.
-func (outbox) Load(_ context.Context, _ outbound.Stored, use func([]byte) error, _ ...quota.Limit) error {
+func (outbox) Load(_ context.Context, _ deliver.Stored, use func([]byte) error, _ ...quota.Limit) error {
 	return use(nil)
 }

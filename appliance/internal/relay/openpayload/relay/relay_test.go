@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload"
 )
@@ -77,10 +77,10 @@ func TestAnAliasIsSentOnlyToARelayThatMeansTheSameDID(t *testing.T) {
 			w := newWorld(t)
 			ann := w.register("ann", "Relay "+there)
 			var calls []string
-			w.answer = func(to egress.Endpoint, m egress.Message) (string, error) {
-				calls = append(calls, to.Path+" for "+m.Header().Get(outbound.RecipientHeader))
+			w.answer = func(to safehttp.Endpoint, m safehttp.Message) (string, error) {
+				calls = append(calls, to.Path+" for "+m.Header().Get(deliver.RecipientHeader))
 				if alias == "unknown" {
-					return "", &egress.Failure{Party: egress.Relay, Status: 404, ByRelay: true}
+					return "", &safehttp.Failure{Party: safehttp.Relay, Status: 404, ByRelay: true}
 				}
 				return fmt.Sprintf(`{"success":true,"recipient_did":%q}`, map[bool]string{true: ann.did, false: "did:openpayload:other"}[same]), nil
 			}
@@ -131,7 +131,7 @@ func TestThePolicyOfAPersonaIsThatOfItsOperator(t *testing.T) {
 }
 
 func TestAReceiptListsTheCopiesThatAreQuick(t *testing.T) {
-	down := &egress.Failure{Party: egress.Host, Message: "down"}
+	down := &safehttp.Failure{Party: safehttp.Host, Message: "down"}
 	for _, tt := range []struct {
 		name  string
 		takes time.Duration
@@ -147,7 +147,7 @@ func TestAReceiptListsTheCopiesThatAreQuick(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t)
 				ann := w.register("ann", "Cache "+here, "Cache "+there, "Archive "+there)
-				w.answer = func(egress.Endpoint, egress.Message) (string, error) {
+				w.answer = func(safehttp.Endpoint, safehttp.Message) (string, error) {
 					time.Sleep(tt.takes)
 					return `{"success":true}`, tt.err
 				}
@@ -166,7 +166,7 @@ func TestASetThatAForeignRelaySendsBackEndsInTheCache(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		ann := w.register("ann", "Relay "+there)
-		w.answer = func(egress.Endpoint, egress.Message) (string, error) { return `{"success":true}`, nil }
+		w.answer = func(safehttp.Endpoint, safehttp.Message) (string, error) { return `{"success":true}`, nil }
 		w.run()
 		var set []string
 		for i := range 3 {

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch"
 	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload"
 	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload/parcel"
@@ -23,10 +23,10 @@ import (
 const maxTurn = 10 * time.Second
 
 // Send implements dispatch.Sender.
-func (o outbox) Send(ctx context.Context, base egress.Endpoint, e outbound.Stored, limits ...quota.Limit) error {
+func (o outbox) Send(ctx context.Context, base safehttp.Endpoint, e deliver.Stored, limits ...quota.Limit) error {
 	shelf, suffix, path := openpayload.Cache, openpayload.RelayPath, openpayload.RelayPath
 	if e.Archive {
-		shelf, suffix, path = openpayload.Archive, outbound.ArchivePath, openpayload.ArchivePath
+		shelf, suffix, path = openpayload.Archive, deliver.ArchivePath, openpayload.ArchivePath
 	}
 	base.Path = strings.TrimSuffix(base.Path, suffix)
 	recipient, err := o.bind(ctx, base, e, limits)
@@ -36,13 +36,13 @@ func (o outbox) Send(ctx context.Context, base egress.Endpoint, e outbound.Store
 	last, err := o.post(ctx, base.Below(path), e, recipient, limits)
 	switch {
 	case errors.Is(err, parcel.ErrIncomplete):
-		return &egress.Failure{Party: egress.Relay, Message: err.Error()}
+		return &safehttp.Failure{Party: safehttp.Relay, Message: err.Error()}
 	case err != nil:
 		return err
 	case last.Recipient == recipient:
 		e.Confirm()
 	case last.Recipient != "":
-		return outbound.ErrUnconfirmed
+		return deliver.ErrUnconfirmed
 	}
 	if e.Copy {
 		return o.AddCopy(context.WithoutCancel(ctx), e.ID, shelf, base.String())
@@ -54,7 +54,7 @@ var errUnbound = fmt.Errorf("%w: the next relay cannot be bound to the DID behin
 
 // bind returns the DID that a parcel is for. An alias may be somebody else's at the next relay, and the envelope cannot
 // be changed. So bind first asks that relay whom it would deliver to.
-func (o outbox) bind(ctx context.Context, base egress.Endpoint, e outbound.Stored, limits []quota.Limit) (string, error) {
+func (o outbox) bind(ctx context.Context, base safehttp.Endpoint, e deliver.Stored, limits []quota.Limit) (string, error) {
 	to, id, err := o.Address(ctx, e.ID)
 	name, _, _ := strings.Cut(to, "@")
 	switch {
@@ -72,22 +72,22 @@ func (o outbox) bind(ctx context.Context, base egress.Endpoint, e outbound.Store
 		}
 		return nil
 	}
-	err = o.poster.Post(ctx, base, egress.Message{
+	err = o.poster.Post(ctx, base, safehttp.Message{
 		Get: true, MediaType: "application/json", Header: e.HeaderFor(id),
-		Targets: []egress.Target{{Path: "/delivery-resolution/" + url.PathEscape(name), Accept: read}}, Refuses: verdict.MayEnd,
+		Targets: []safehttp.Target{{Path: "/delivery-resolution/" + url.PathEscape(name), Accept: read}}, Refuses: verdict.MayEnd,
 	}, limits...)
-	if f, ok := errors.AsType[*egress.Failure](err); ok && verdict.Of(f.Status, f.ByRelay, f.RetryAfter).Ends() || err == nil && resolved.DID != id {
+	if f, ok := errors.AsType[*safehttp.Failure](err); ok && verdict.Of(f.Status, f.ByRelay, f.RetryAfter).Ends() || err == nil && resolved.DID != id {
 		err = errUnbound
 	}
 	return id, err
 }
 
 func errNotRelay() error {
-	return &egress.Failure{Party: egress.Relay, Message: "the endpoint's answer is not a relay's"}
+	return &safehttp.Failure{Party: safehttp.Relay, Message: "the endpoint's answer is not a relay's"}
 }
 
 // post sends the envelopes of a parcel that a relay lacks, and returns its last answer.
-func (o outbox) post(ctx context.Context, to egress.Endpoint, e outbound.Stored, recipient string, limits []quota.Limit) (last answer, err error) {
+func (o outbox) post(ctx context.Context, to safehttp.Endpoint, e deliver.Stored, recipient string, limits []quota.Limit) (last answer, err error) {
 	accept := func(_ int, text []byte) error {
 		last = (answer{})
 		if json.Unmarshal(text, &last) != nil || !last.Success {
@@ -100,8 +100,8 @@ func (o outbox) post(ctx context.Context, to egress.Endpoint, e outbound.Stored,
 		if time.Since(start) > maxTurn {
 			return false, dispatch.ErrPaused
 		}
-		err = o.poster.Post(ctx, to, egress.Message{
-			MediaType: "application/json", Header: e.HeaderFor(recipient), Targets: []egress.Target{{Accept: accept}},
+		err = o.poster.Post(ctx, to, safehttp.Message{
+			MediaType: "application/json", Header: e.HeaderFor(recipient), Targets: []safehttp.Target{{Accept: accept}},
 			Stream: func() io.Reader { return o.Open(ctx, b) }, StreamBytes: b.Size, Refuses: verdict.MayEnd,
 		}, limits...)
 		return err == nil && last.Code != openpayload.Staged, err
@@ -113,5 +113,5 @@ func (o outbox) post(ctx context.Context, to egress.Endpoint, e outbound.Stored,
 type answer struct {
 	Success   bool             `json:"success"`
 	Code      openpayload.Code `json:"code"`
-	Recipient string           `json:"recipient"` // as in outbound.RecipientHeader, if the relay has obeyed that
+	Recipient string           `json:"recipient"` // as in deliver.RecipientHeader, if the relay has obeyed that
 }

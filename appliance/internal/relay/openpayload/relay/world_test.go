@@ -14,7 +14,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/services"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
@@ -39,7 +39,7 @@ type world struct {
 	store    *bolt.Store
 	dispatch *dispatch.Service
 	// answer is what all other relays do. It returns the body of an answer with the status 200.
-	answer func(to egress.Endpoint, m egress.Message) (string, error)
+	answer func(to safehttp.Endpoint, m safehttp.Message) (string, error)
 }
 
 func newWorld(t *testing.T) *world {
@@ -50,9 +50,9 @@ func newWorld(t *testing.T) *world {
 	w.store, err = bolt.OpenMemory(bolt.Options{Options: o})
 	w.must(err)
 	t.Cleanup(func() { w.store.Close() })
-	own, err := egress.ParseEndpoint(here)
+	own, err := safehttp.ParseEndpoint(here)
 	w.must(err)
-	rows, places := table.Table{Rows: w.store.Rows()}, &services.Directory{Endpoints: []egress.Endpoint{own}}
+	rows, places := table.Table{Rows: w.store.Rows()}, &services.Directory{Endpoints: []safehttp.Endpoint{own}}
 	parcels := parcel.New(parcel.Options{
 		Table: rows, Window: time.Hour, Now: time.Now, Log: log,
 		Caps: parcel.Caps{All: 1 << 30, Box: 1 << 30, Source: 1 << 30, Staged: 1 << 30, Unaddressed: 1 << 30},
@@ -84,7 +84,7 @@ func (w *world) run() {
 }
 
 // Post implements Poster.
-func (w *world) Post(_ context.Context, to egress.Endpoint, m egress.Message, _ ...quota.Limit) error {
+func (w *world) Post(_ context.Context, to safehttp.Endpoint, m safehttp.Message, _ ...quota.Limit) error {
 	text, err := w.answer(to.Below(m.Targets[0].Path), m)
 	if err != nil {
 		return err

@@ -22,7 +22,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/network/localpage"
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -98,14 +98,14 @@ func (s *Server) listen() (net.Addr, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.serving.Go(func() { operator.Serve(s.ctx, l, s.handler(), s.options.Log) })
+	s.serving.Go(func() { localserver.Serve(s.ctx, l, s.handler(), s.options.Log) })
 	s.address = l.Addr()
 	return s.address, nil
 }
 
 func open(o Options) (net.Listener, error) {
 	if filepath.IsAbs(o.Listen) {
-		return operator.ListenUnix(o.Listen, o.Group)
+		return localserver.ListenUnix(o.Listen, o.Group)
 	}
 	if _, port, err := net.SplitHostPort(o.Listen); err == nil && o.HostPort != 0 {
 		return net.Listen("tcp4", ":"+port) // the container's IPv6 address may be public

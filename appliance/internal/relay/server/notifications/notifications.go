@@ -17,7 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/notify"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/push"
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server/addresses"
 	"github.com/holdmail/holdmail/appliance/internal/relay/subscription"
@@ -75,7 +75,7 @@ func Open(c config.Config, list Owners, ownHost string, way push.Rule, s engine.
 		return n, err
 	}
 	// Strangers choose these URLs, so they reach only public hosts, and their failures are not worth a warning.
-	public := egress.Rules{Ports: []uint16{443}, Elsewhere: true, OwnHost: ownHost}
+	public := safehttp.Rules{Ports: []uint16{443}, Elsewhere: true, OwnHost: ownHost}
 	notifier := notify.New(notify.Options{
 		Of:             status.ClientURLs,
 		MaxSharedPause: 5 * time.Minute,

@@ -16,7 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/config"
-	appliance "github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 )
 
 func main() {
@@ -33,7 +33,7 @@ func run(ctx context.Context, folder string) error {
 		return err
 	}
 	c.Port = 0
-	relay, err := appliance.New(context.Background(), c, slog.New(slog.DiscardHandler))
+	relay, err := server.New(context.Background(), c, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	operator "github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/internal/tests/pipetest"
 	"github.com/holdmail/holdmail/storage/durable"
 )
@@ -24,7 +24,7 @@ func TestASilentClientLosesItsConnection(t *testing.T) {
 		clients := pipetest.Listen()
 		var g sync.WaitGroup
 		t.Cleanup(g.Wait)
-		g.Go(func() { operator.Serve(t.Context(), clients, http.NotFoundHandler(), slog.New(slog.DiscardHandler)) })
+		g.Go(func() { localserver.Serve(t.Context(), clients, http.NotFoundHandler(), slog.New(slog.DiscardHandler)) })
 		if got := pipetest.OpenFor(clients.Send(t, "GET / HTTP/1.1\r\nHost: rel")); got != 5*time.Second {
 			t.Errorf("the connection stays open for %v, want 5s", got)
 		}
@@ -37,7 +37,7 @@ func TestAStopWaitsOneSecondForARequest(t *testing.T) {
 		clients := pipetest.Listen()
 		endless := http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-t.Context().Done() })
 		var g sync.WaitGroup
-		g.Go(func() { operator.Serve(ctx, clients, endless, slog.New(slog.DiscardHandler)) })
+		g.Go(func() { localserver.Serve(ctx, clients, endless, slog.New(slog.DiscardHandler)) })
 		conn := clients.Send(t, "GET / HTTP/1.1\r\nHost: relay\r\n\r\n")
 		synctest.Wait()
 		start := time.Now()
@@ -57,10 +57,10 @@ func TestTheOwnerGetsAnswersAndReasons(t *testing.T) {
 	}
 	t.Cleanup(func() { os.RemoveAll(folder) })
 	socket := filepath.Join(folder, "s")
-	if _, err := operator.Ask(t.Context(), "the relay", socket, "GET", "/", nil); !errors.Is(err, operator.ErrNotRunning) {
-		t.Errorf("without a socket: %v, want %v", err, operator.ErrNotRunning)
+	if _, err := localserver.Ask(t.Context(), "the relay", socket, "GET", "/", nil); !errors.Is(err, localserver.ErrNotRunning) {
+		t.Errorf("without a socket: %v, want %v", err, localserver.ErrNotRunning)
 	}
-	l, err := operator.ListenUnix(socket, "")
+	l, err := localserver.ListenUnix(socket, "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,13 +71,13 @@ func TestTheOwnerGetsAnswersAndReasons(t *testing.T) {
 	})
 	var g sync.WaitGroup
 	t.Cleanup(g.Wait)
-	g.Go(func() { operator.Serve(t.Context(), l, calls, slog.New(slog.DiscardHandler)) })
+	g.Go(func() { localserver.Serve(t.Context(), l, calls, slog.New(slog.DiscardHandler)) })
 
 	if stat, err := os.Stat(socket); err != nil || durable.Perm(stat) != 0o600 {
 		t.Errorf("the socket is %v, %v; want the mode 0600", stat, err)
 	}
 	for path, want := range map[string]string{"/fine": "the answer", "/busy": "error: a backup runs", "/other": "answered 404"} {
-		if got := textOf(operator.Ask(t.Context(), "the relay", socket, "GET", path, nil)); !strings.HasSuffix(got, want) {
+		if got := textOf(localserver.Ask(t.Context(), "the relay", socket, "GET", path, nil)); !strings.HasSuffix(got, want) {
 			t.Errorf("%s gives %q, want %q", path, got, want)
 		}
 	}
@@ -85,8 +85,8 @@ func TestTheOwnerGetsAnswersAndReasons(t *testing.T) {
 
 func TestNothingRunsAtAPathThatIsTooLongForASocket(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), strings.Repeat("s", 110))
-	if _, err := operator.Ask(t.Context(), "pull", socket, "GET", "/", nil); !errors.Is(err, operator.ErrNotRunning) {
-		t.Errorf("got %v, want %v", err, operator.ErrNotRunning)
+	if _, err := localserver.Ask(t.Context(), "pull", socket, "GET", "/", nil); !errors.Is(err, localserver.ErrNotRunning) {
+		t.Errorf("got %v, want %v", err, localserver.ErrNotRunning)
 	}
 }
 

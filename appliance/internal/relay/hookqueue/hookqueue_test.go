@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	queue "github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
+	"github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
@@ -48,20 +48,20 @@ func newStore(t testing.TB) *bolt.Hooks {
 
 // testQueue is a Service with helpers that fail the test after an error.
 type testQueue struct {
-	*queue.Service
+	*hookqueue.Service
 	t testing.TB
 }
 
-func newQueue(t testing.TB, store queue.Store) testQueue {
+func newQueue(t testing.TB, store hookqueue.Store) testQueue {
 	t.Helper()
-	s, err := queue.Open(t.Context(), queue.Options{Store: store, Sealer: noSealer{}, MaxLive: 2, MaxPolls: 16})
+	s, err := hookqueue.Open(t.Context(), hookqueue.Options{Store: store, Sealer: noSealer{}, MaxLive: 2, MaxPolls: 16})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return testQueue{s, t}
 }
 
-func (q testQueue) deliver(text string) *queue.PendingAnswer {
+func (q testQueue) deliver(text string) *hookqueue.PendingAnswer {
 	q.t.Helper()
 	answer, err := q.Deliver(q.t.Context(), sms, []byte(text))
 	if err != nil {
@@ -71,9 +71,9 @@ func (q testQueue) deliver(text string) *queue.PendingAnswer {
 }
 
 // next polls without a wait.
-func (q testQueue) next(renew ...string) []queue.Leased {
+func (q testQueue) next(renew ...string) []hookqueue.Leased {
 	q.t.Helper()
-	batch, err := q.Next(q.t.Context(), queue.Poll{Max: queue.MaxBatch, Renew: renew})
+	batch, err := q.Next(q.t.Context(), hookqueue.Poll{Max: hookqueue.MaxBatch, Renew: renew})
 	if err != nil {
 		q.t.Fatal(err)
 	}
@@ -81,7 +81,7 @@ func (q testQueue) next(renew ...string) []queue.Leased {
 }
 
 // texts returns the contents of the deliveries.
-func (q testQueue) texts(batch []queue.Leased) (texts []string) {
+func (q testQueue) texts(batch []hookqueue.Leased) (texts []string) {
 	q.t.Helper()
 	for _, leased := range batch {
 		sealed, err := q.Sealed(q.t.Context(), leased.ID)
@@ -93,7 +93,7 @@ func (q testQueue) texts(batch []queue.Leased) (texts []string) {
 	return texts
 }
 
-func (q testQueue) want(batch []queue.Leased, want ...string) {
+func (q testQueue) want(batch []hookqueue.Leased, want ...string) {
 	q.t.Helper()
 	if got := q.texts(batch); !slices.Equal(got, want) {
 		q.t.Errorf("leased %q, want %q", got, want)
@@ -101,10 +101,10 @@ func (q testQueue) want(batch []queue.Leased, want ...string) {
 }
 
 // poll starts a poll, and returns when it waits for deliveries.
-func (q testQueue) poll(ctx context.Context, wait time.Duration) <-chan []queue.Leased {
-	leased := make(chan []queue.Leased, 1)
+func (q testQueue) poll(ctx context.Context, wait time.Duration) <-chan []hookqueue.Leased {
+	leased := make(chan []hookqueue.Leased, 1)
 	go func() {
-		batch, _ := q.Next(ctx, queue.Poll{Max: queue.MaxBatch, Wait: wait})
+		batch, _ := q.Next(ctx, hookqueue.Poll{Max: hookqueue.MaxBatch, Wait: wait})
 		leased <- batch
 	}()
 	synctest.Wait()
@@ -126,7 +126,7 @@ func TestDeliveryIsLeasedAgainWhenItsLeaseHasExpired(t *testing.T) {
 		first := q.next()
 		q.want(first, "one", "two")
 		q.want(q.next())
-		time.Sleep(queue.LeaseTime - 1)
+		time.Sleep(hookqueue.LeaseTime - 1)
 		q.want(q.next(first[1].ID)) // which renews the lease of the second
 		time.Sleep(time.Nanosecond)
 		again := q.next()
@@ -136,7 +136,7 @@ func TestDeliveryIsLeasedAgainWhenItsLeaseHasExpired(t *testing.T) {
 		}
 		q.acknowledge(2, nil, first[0].ID, first[1].ID)
 		q.acknowledge(0, nil, first[0].ID, "unknown")
-		time.Sleep(queue.LeaseTime)
+		time.Sleep(hookqueue.LeaseTime)
 		q.want(q.next())
 	})
 }
@@ -147,24 +147,24 @@ func TestPollGetsADeliveryWhoseLeaseExpiresMeanwhile(t *testing.T) {
 		q.deliver("one")
 		q.next()
 		began := time.Now()
-		q.want(<-q.poll(t.Context(), 2*queue.LeaseTime), "one")
-		if took := time.Since(began); took != queue.LeaseTime {
-			t.Errorf("leased after %v, want %v", took, queue.LeaseTime)
+		q.want(<-q.poll(t.Context(), 2*hookqueue.LeaseTime), "one")
+		if took := time.Since(began); took != hookqueue.LeaseTime {
+			t.Errorf("leased after %v, want %v", took, hookqueue.LeaseTime)
 		}
 	})
 }
 
 func TestBatchesHaveLimits(t *testing.T) {
 	q := newQueue(t, newStore(t))
-	large := string(make([]byte, queue.MaxBatchBytes+1))
-	half := string(make([]byte, queue.MaxBatchBytes/2))
+	large := string(make([]byte, hookqueue.MaxBatchBytes+1))
+	half := string(make([]byte, hookqueue.MaxBatchBytes/2))
 	for _, text := range []string{large, half, half, "x"} {
 		q.deliver(text)
 	}
-	for i := range queue.MaxBatch {
+	for i := range hookqueue.MaxBatch {
 		q.deliver(fmt.Sprint(i))
 	}
-	for _, want := range []int{1, 2, queue.MaxBatch, 1, 0} {
+	for _, want := range []int{1, 2, hookqueue.MaxBatch, 1, 0} {
 		if got := len(q.next()); got != want {
 			t.Errorf("%d leased, want %d", got, want)
 		}
@@ -194,7 +194,7 @@ func TestPollFromBeforeARegistrationLeasesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := newQueue(t, newStore(t))
 		dead := q.poll(t.Context(), time.Minute)
-		if err := q.Register(t.Context(), []queue.Registration{{Hook: sms}}); err != nil {
+		if err := q.Register(t.Context(), []hookqueue.Registration{{Hook: sms}}); err != nil {
 			t.Fatal(err)
 		}
 		synctest.Wait()
@@ -218,7 +218,7 @@ func TestSenderWaitsAsLongAsItsHookAllows(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				q := newQueue(t, newStore(t))
-				if err := q.Register(t.Context(), []queue.Registration{{Hook: sms, AnswerWait: tt.wait}}); err != nil {
+				if err := q.Register(t.Context(), []hookqueue.Registration{{Hook: sms, AnswerWait: tt.wait}}); err != nil {
 					t.Fatal(err)
 				}
 				leased := q.poll(t.Context(), time.Minute)
@@ -238,8 +238,8 @@ func TestSenderWaitsAsLongAsItsHookAllows(t *testing.T) {
 }
 
 func TestSenderDoesNotWaitForAnAnswerThatCannotCome(t *testing.T) {
-	noPoll := func(q testQueue) *queue.PendingAnswer { return q.deliver("x") }
-	manySenders := func(q testQueue) *queue.PendingAnswer {
+	noPoll := func(q testQueue) *hookqueue.PendingAnswer { return q.deliver("x") }
+	manySenders := func(q testQueue) *hookqueue.PendingAnswer {
 		q.poll(q.t.Context(), time.Minute)
 		q.deliver("1")
 		q.poll(q.t.Context(), time.Minute)
@@ -247,20 +247,20 @@ func TestSenderDoesNotWaitForAnAnswerThatCannotCome(t *testing.T) {
 		q.poll(q.t.Context(), time.Minute)
 		return q.deliver("3") // MaxLive is 2
 	}
-	acknowledged := func(q testQueue) *queue.PendingAnswer {
+	acknowledged := func(q testQueue) *hookqueue.PendingAnswer {
 		leased := q.poll(q.t.Context(), time.Minute)
 		answer := q.deliver("x")
 		q.acknowledge(1, nil, (<-leased)[0].ID)
 		return answer
 	}
-	ended := func(q testQueue) *queue.PendingAnswer {
+	ended := func(q testQueue) *hookqueue.PendingAnswer {
 		leased := q.poll(q.t.Context(), time.Minute)
 		answer := q.deliver("x")
 		<-leased
 		q.End()
 		return answer
 	}
-	for name, begin := range map[string]func(testQueue) *queue.PendingAnswer{
+	for name, begin := range map[string]func(testQueue) *hookqueue.PendingAnswer{
 		"no poll": noPoll, "too many senders wait": manySenders,
 		"acknowledged without an answer": acknowledged, "the relay stops": ended,
 	} {
@@ -309,7 +309,7 @@ func TestEachDeliveryIsLeasedToOnePoll(t *testing.T) {
 	for range 8 {
 		g.Go(func() {
 			for {
-				batch, err := q.Next(t.Context(), queue.Poll{Max: 3})
+				batch, err := q.Next(t.Context(), hookqueue.Poll{Max: 3})
 				if err != nil {
 					t.Error(err)
 				}
@@ -338,7 +338,7 @@ func TestEachDeliveryIsLeasedToOnePoll(t *testing.T) {
 func TestTheNewestPollGetsTheDelivery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := newQueue(t, newStore(t))
-		old := q.poll(t.Context(), queue.LeaseTime/2) // before the lease ends
+		old := q.poll(t.Context(), hookqueue.LeaseTime/2) // before the lease ends
 		fresh := q.poll(t.Context(), time.Minute)
 		q.deliver("hello")
 		q.want(<-fresh, "hello")
@@ -393,7 +393,7 @@ func TestEndEndsAllPolls(t *testing.T) {
 func TestHooksAndDeliveriesSurviveARestart(t *testing.T) {
 	store := newStore(t)
 	q := newQueue(t, store)
-	if err := q.Register(t.Context(), []queue.Registration{{Hook: sms}, {Hook: sms}}); err != nil {
+	if err := q.Register(t.Context(), []hookqueue.Registration{{Hook: sms}, {Hook: sms}}); err != nil {
 		t.Fatal(err)
 	}
 	q.deliver("hello")
@@ -459,7 +459,7 @@ func TestRegisterEndsAllLeases(t *testing.T) {
 	q.deliver("2")
 	before, _ := next()
 	q.deliver("3")
-	if err := q.Register(t.Context(), []queue.Registration{{Hook: sms}}); err != nil {
+	if err := q.Register(t.Context(), []hookqueue.Registration{{Hook: sms}}); err != nil {
 		t.Fatal(err)
 	}
 	ids, attempts := next()

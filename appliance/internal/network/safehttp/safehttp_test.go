@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 )
 
 func TestOnlyPublicAddressesAreAllowed(t *testing.T) {
-	rules := egress.Rules{Ports: []uint16{443}}
+	rules := safehttp.Rules{Ports: []uint16{443}}
 	for _, tt := range []struct {
 		addresses []string
 		public    bool
@@ -30,10 +30,10 @@ func TestOnlyPublicAddressesAreAllowed(t *testing.T) {
 	} {
 		for _, address := range tt.addresses {
 			at := netip.AddrPortFrom(netip.MustParseAddr(address), 443)
-			if err := rules.Allow(at); (err == nil) != tt.public || err != nil && !errors.Is(err, egress.ErrForbidden) {
+			if err := rules.Allow(at); (err == nil) != tt.public || err != nil && !errors.Is(err, safehttp.ErrForbidden) {
 				t.Errorf("%s: %v, want public: %t", address, err, tt.public)
 			}
-			if err := (egress.Rules{Ports: []uint16{443}, Private: true}).Allow(at); err != nil {
+			if err := (safehttp.Rules{Ports: []uint16{443}, Private: true}).Allow(at); err != nil {
 				t.Errorf("%s where private addresses are allowed: %v", address, err)
 			}
 		}
@@ -41,7 +41,7 @@ func TestOnlyPublicAddressesAreAllowed(t *testing.T) {
 }
 
 func TestOnlyListedPortsAreAllowed(t *testing.T) {
-	rules := egress.Rules{Ports: []uint16{443, 8443}, Private: true}
+	rules := safehttp.Rules{Ports: []uint16{443, 8443}, Private: true}
 	for port, ok := range map[uint16]bool{443: true, 8443: true, 0: false, 22: false, 80: false, 444: false, 65535: false} {
 		if err := rules.Allow(netip.AddrPortFrom(netip.MustParseAddr("1.1.1.1"), port)); (err == nil) != ok {
 			t.Errorf("port %d: %v, want allowed: %t", port, err, ok)
@@ -54,11 +54,11 @@ func host(t testing.TB, h http.HandlerFunc) (*httptest.Server, *http.Client) {
 	t.Helper()
 	server := httptest.NewTLSServer(h)
 	t.Cleanup(server.Close)
-	return server, client(t, server, egress.Rules{Ports: []uint16{portOf(server)}, Private: true})
+	return server, client(t, server, safehttp.Rules{Ports: []uint16{portOf(server)}, Private: true})
 }
 
 // client returns a client with these rules that trusts server.
-func client(t testing.TB, server *httptest.Server, rules egress.Rules) *http.Client {
+func client(t testing.TB, server *httptest.Server, rules safehttp.Rules) *http.Client {
 	t.Helper()
 	trusted := x509.NewCertPool()
 	trusted.AddCert(server.Certificate())
@@ -75,13 +75,13 @@ func TestForbiddenAddressesAreNotDialled(t *testing.T) {
 	server := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { called.Add(1) }))
 	t.Cleanup(server.Close)
 	port := portOf(server)
-	for name, rules := range map[string]egress.Rules{
+	for name, rules := range map[string]safehttp.Rules{
 		"a private address": {Ports: []uint16{port}},
 		"another port":      {Ports: []uint16{443}, Private: true},
 		"no port":           {Private: true},
 	} {
 		for _, url := range []string{server.URL, fmt.Sprintf("https://localhost:%d", port), fmt.Sprintf("https://[::ffff:127.0.0.1]:%d", port)} {
-			if _, err := client(t, server, rules).Get(url); !errors.Is(err, egress.ErrForbidden) {
+			if _, err := client(t, server, rules).Get(url); !errors.Is(err, safehttp.ErrForbidden) {
 				t.Errorf("%s, %s: %v, want ErrForbidden", name, url, err)
 			}
 		}
@@ -139,14 +139,14 @@ func TestClientIgnoresProxiesOfTheEnvironment(t *testing.T) {
 	proxy := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the proxy was asked") }))
 	t.Cleanup(proxy.Close)
 	t.Setenv("HTTPS_PROXY", proxy.URL)
-	if _, err := (egress.Rules{Ports: []uint16{443, portOf(proxy)}, Private: true}).Client(time.Second).Get("https://relay.invalid"); err == nil {
+	if _, err := (safehttp.Rules{Ports: []uint16{443, portOf(proxy)}, Private: true}).Client(time.Second).Get("https://relay.invalid"); err == nil {
 		t.Error("a name that nobody has was reached")
 	}
 }
 
 func TestCertificateMustBeTrusted(t *testing.T) {
 	server, _ := host(t, func(http.ResponseWriter, *http.Request) { t.Error("called") })
-	client := egress.Rules{Ports: []uint16{portOf(server)}, Private: true}.Client(time.Minute)
+	client := safehttp.Rules{Ports: []uint16{portOf(server)}, Private: true}.Client(time.Minute)
 	var untrusted *tls.CertificateVerificationError
 	if _, err := client.Get(server.URL); !errors.As(err, &untrusted) {
 		t.Errorf("error = %v, want an untrusted certificate", err)
@@ -154,7 +154,7 @@ func TestCertificateMustBeTrusted(t *testing.T) {
 }
 
 func TestPlainHTTPIsForbidden(t *testing.T) {
-	if _, err := (egress.Rules{Ports: []uint16{80}, Private: true}).Client(time.Minute).Get("http://127.0.0.1:80"); !errors.Is(err, egress.ErrForbidden) {
+	if _, err := (safehttp.Rules{Ports: []uint16{80}, Private: true}).Client(time.Minute).Get("http://127.0.0.1:80"); !errors.Is(err, safehttp.ErrForbidden) {
 		t.Errorf("error = %v, want ErrForbidden", err)
 	}
 }

@@ -17,9 +17,9 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 )
 
-// outgoing is the letter that this command sends. Its envelope is saved before the first attempt, so that a repeat of the
+// ownLetter is the letter that this command sends. Its envelope is saved before the first attempt, so that a repeat of the
 // command sends the same bytes, even after a crash. The recipient drops duplicate envelopes.
-type outgoing struct {
+type ownLetter struct {
 	parcel
 	to         contacts.Contact
 	errLookup  error // why party cannot be looked up at the moment, or nil
@@ -45,7 +45,7 @@ type outgoing struct {
 
 // send delivers the letter, or leaves it in the outbox. Older letters to the same recipient go first, and newer ones last.
 // Letters to others are retried concurrently, so that neither waits for the other's relay.
-func (o *outgoing) send(ctx context.Context, p Retrier) error {
+func (o *ownLetter) send(ctx context.Context, p Retrier) error {
 	defer o.hangUp()
 	if err := o.untimed(func() error { return o.draft.read(ctx, o.Notify) }); err != nil {
 		return err
@@ -106,17 +106,17 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 }
 
 // untimed calls work, and keeps its time out of --retry.
-func (o *outgoing) untimed(work func() error) error {
+func (o *ownLetter) untimed(work func() error) error {
 	t := timed(work)
 	o.Until = o.Until.Add(t.delay)
 	return t.err
 }
 
 // isLeftToRetrier reports whether the letter waits for its first try.
-func (o *outgoing) isLeftToRetrier() bool { return o.leavesUpload && o.letter.Upload != nil }
+func (o *ownLetter) isLeftToRetrier() bool { return o.leavesUpload && o.letter.Upload != nil }
 
 // prepare reuses the envelope of the letter that this one repeats, or else encrypts and saves a new one.
-func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
+func (o *ownLetter) prepare(ctx context.Context, p Retrier) (err error) {
 	earlier := o.loadEarlier()
 	o.keepSender(ctx, p)
 	o.keepTor(ctx, p)
@@ -141,7 +141,7 @@ func (o *outgoing) prepare(ctx context.Context, p Retrier) (err error) {
 }
 
 // reuse makes the letter go on with the envelope of the one that it repeats.
-func (o *outgoing) reuse(envelope []byte) {
+func (o *ownLetter) reuse(envelope []byte) {
 	l, earlier := &o.letter, o.earlier
 	o.envelope = envelope
 	l.Keys, l.Whole, l.Upload = earlier.Keys, earlier.Whole, earlier.Upload
@@ -159,12 +159,12 @@ func (o *outgoing) reuse(envelope []byte) {
 
 // outlivesDeath reports whether the letter is an upload that the outbox finishes if this process dies. A script can repeat
 // a smaller message, which would then arrive twice.
-func (o *outgoing) outlivesDeath() bool {
+func (o *ownLetter) outlivesDeath() bool {
 	return !o.noOutbox && (o.letter.Upload != nil || o.draft.fileBytes() > partBytes)
 }
 
 // packAnew encrypts and saves the draft, unless a send without the outbox has left its envelope.
-func (o *outgoing) packAnew(ctx context.Context) error {
+func (o *ownLetter) packAnew(ctx context.Context) error {
 	if o.errLookup != nil && o.noOutbox && !o.draft.isLarge() {
 		return nil // there is nothing to send or to keep
 	}
@@ -199,7 +199,7 @@ func (o *outgoing) packAnew(ctx context.Context) error {
 }
 
 // chooseOnce returns the shape for the draft. Only its first call asks the relays.
-func (o *outgoing) chooseOnce(ctx context.Context) choice {
+func (o *ownLetter) chooseOnce(ctx context.Context) choice {
 	switch {
 	case o.chosen != nil:
 	case o.errLookup == nil:
@@ -213,7 +213,7 @@ func (o *outgoing) chooseOnce(ctx context.Context) choice {
 }
 
 // loadEarlier loads the letter that this one repeats into o.earlier, and returns its envelope. It returns nil for a new letter.
-func (o *outgoing) loadEarlier() []byte {
+func (o *ownLetter) loadEarlier() []byte {
 	var last outbox.Letter
 	if o.slot != nil {
 		l, envelope, err := o.slot.Load()
@@ -232,7 +232,7 @@ func (o *outgoing) loadEarlier() []byte {
 }
 
 // loadUnsent returns the envelope that a send without the outbox has left for this message, or nil.
-func (o *outgoing) loadUnsent() []byte {
+func (o *ownLetter) loadUnsent() []byte {
 	unsent := o.unsent()
 	stat, err := os.Stat(string(unsent))
 	if err != nil {
@@ -246,7 +246,7 @@ func (o *outgoing) loadUnsent() []byte {
 }
 
 // keepSender switches a repeat to the identity and relays of the original letter, if that identity has been replaced since.
-func (o *outgoing) keepSender(ctx context.Context, p Retrier) {
+func (o *ownLetter) keepSender(ctx context.Context, p Retrier) {
 	if !o.earlier.IsOpen() || o.Identity != nil && o.Identity.DID() == o.earlier.Identity {
 		return
 	}
@@ -258,17 +258,17 @@ func (o *outgoing) keepSender(ctx context.Context, p Retrier) {
 	}
 }
 
-func (o *outgoing) changeOptions(ctx context.Context, options outbox.Options, self *identity.Identity) {
+func (o *ownLetter) changeOptions(ctx context.Context, options outbox.Options, self *identity.Identity) {
 	c := newLetterSender(ctx, options, self, o.Notify)
 	c.Until = o.Until
 	c.Pause = o.Pause
 	o.letterSender = c
 }
 
-func (o *outgoing) unsent() inbox.Unsent { return o.mail.Unsent(o.hashed.digest(o.from(), o.party)) }
+func (o *ownLetter) unsent() inbox.Unsent { return o.mail.Unsent(o.hashed.digest(o.from(), o.party)) }
 
 // saveAnew saves a letter that has just got its shape. Its error is about a letter in parts, which cannot go without the outbox.
-func (o *outgoing) saveAnew() error {
+func (o *ownLetter) saveAnew() error {
 	if o.isLeftToRetrier() {
 		o.letter.State = outbox.Waiting
 	}
@@ -282,9 +282,9 @@ func (o *outgoing) saveAnew() error {
 }
 
 // isForgetful reports whether nothing of the letter may stay.
-func (o *outgoing) isForgetful() bool { return o.noOutbox && o.letter.Again }
+func (o *ownLetter) isForgetful() bool { return o.noOutbox && o.letter.Again }
 
-func (o *outgoing) save() {
+func (o *ownLetter) save() {
 	o.letter.Resumes = o.outlivesDeath()
 	switch {
 	case o.isForgetful():
@@ -299,7 +299,7 @@ func (o *outgoing) save() {
 	}
 }
 
-func (o *outgoing) try(ctx context.Context) try {
+func (o *ownLetter) try(ctx context.Context) try {
 	switch {
 	case o.earlier.State == outbox.Sent:
 		return try{}
@@ -314,7 +314,7 @@ func (o *outgoing) try(ctx context.Context) try {
 }
 
 // postOnceAnswered is post, but first asks the relays again if they were down.
-func (o *outgoing) postOnceAnswered(ctx context.Context) try {
+func (o *ownLetter) postOnceAnswered(ctx context.Context) try {
 	if o.chosen == nil || o.chosen.held.err == nil {
 		return o.post(ctx)
 	}

@@ -9,16 +9,16 @@ import (
 	"testing"
 	"time"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
 	"github.com/holdmail/holdmail/ratelimit/quota"
 )
 
 var (
-	_ outbound.Mailbox = (*mailbox.Service)(nil)
-	_ outbound.Courier = (*egress.Courier)(nil)
+	_ deliver.Mailbox = (*mailbox.Service)(nil)
+	_ deliver.Courier = (*safehttp.Courier)(nil)
 )
 
 // recorder is a mailbox that records its calls.
@@ -56,7 +56,7 @@ type courier struct {
 	done   chan struct{}
 }
 
-func (c *courier) Send(ctx context.Context, to egress.Endpoint, m egress.Message) error {
+func (c *courier) Send(ctx context.Context, to safehttp.Endpoint, m safehttp.Message) error {
 	if !c.hold {
 		return c.take(to, m)
 	}
@@ -73,21 +73,21 @@ func (c *courier) Send(ctx context.Context, to egress.Endpoint, m egress.Message
 	}
 }
 
-func (c *courier) take(to egress.Endpoint, m egress.Message) error {
+func (c *courier) take(to safehttp.Endpoint, m safehttp.Message) error {
 	for _, target := range m.Targets {
 		c.sent = append(c.sent, to.Below(target.Path).String()+" "+m.MediaType+" "+string(m.Body))
 		if target.Path == c.path {
 			return cmp.Or(c.err, target.Accept(c.status, []byte(c.answer)))
 		}
 	}
-	return &egress.Failure{Party: egress.Relay, Status: 404}
+	return &safehttp.Failure{Party: safehttp.Relay, Status: 404}
 }
 
 const memory = 1 << 20
 
-func newService(max int) (*outbound.Service, *recorder, *courier) {
+func newService(max int) (*deliver.Service, *recorder, *courier) {
 	m, c := &recorder{}, &courier{path: "/api/v1/messages", status: 200, answer: `{"ids":["` + id + `"]}`, done: make(chan struct{})}
-	return &outbound.Service{Mailbox: m, Courier: c, Slots: outbound.NewSlots(max, outbound.Memory{Budget: membudget.NewBudget(memory), PerClient: memory / 2, Waiting: quota.Limit{Name: "deliveries", Max: memory}})}, m, c
+	return &deliver.Service{Mailbox: m, Courier: c, Slots: deliver.NewSlots(max, deliver.Memory{Budget: membudget.NewBudget(memory), PerClient: memory / 2, Waiting: quota.Limit{Name: "deliveries", Max: memory}})}, m, c
 }
 
 func TestDeliverPostsToTheMessagesPathOfTheEndpoint(t *testing.T) {
@@ -107,7 +107,7 @@ func TestDeliverPostsToTheMessagesPathOfTheEndpoint(t *testing.T) {
 func TestAnEnvelopeForThisRelayIsStoredDirectly(t *testing.T) {
 	s, m, c := newService(1)
 	for _, text := range []string{"https://relay.example/didcomm", "http://127.0.0.1:4236"} {
-		e, err := egress.ParseEndpoint(text)
+		e, err := safehttp.ParseEndpoint(text)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -144,7 +144,7 @@ func TestAnEnvelopeForAPersonaOfThisRelayIsStoredDirectly(t *testing.T) {
 	} {
 		s, m, c := newService(1)
 		for _, text := range []string{"https://relay.example", "https://relay.example/didcomm"} {
-			own, err := egress.ParseEndpoint(text)
+			own, err := safehttp.ParseEndpoint(text)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -162,7 +162,7 @@ func TestAnEnvelopeForAPersonaOfThisRelayIsStoredDirectly(t *testing.T) {
 func TestInvalidDeliveriesAreNotSent(t *testing.T) {
 	s, m, c := newService(1)
 	for _, endpoint := range []string{"http://relay.example", "relay.example", ""} {
-		if _, err := s.Deliver(t.Context(), endpoint, []byte("sealed")); !errors.Is(err, egress.ErrEndpoint) {
+		if _, err := s.Deliver(t.Context(), endpoint, []byte("sealed")); !errors.Is(err, safehttp.ErrEndpoint) {
 			t.Errorf("%q: %v, want ErrEndpoint", endpoint, err)
 		}
 	}
@@ -188,12 +188,12 @@ func TestTheResponseOfTheOtherRelay(t *testing.T) {
 	} {
 		c.answer = answer
 		ids, err := s.Deliver(t.Context(), "https://relay.example", []byte("sealed"))
-		f, failed := errors.AsType[*egress.Failure](err)
-		if failed != (want == nil) || failed && f.Party != egress.Relay || !failed && (ids == nil || !slices.Equal(ids, want)) {
+		f, failed := errors.AsType[*safehttp.Failure](err)
+		if failed != (want == nil) || failed && f.Party != safehttp.Relay || !failed && (ids == nil || !slices.Equal(ids, want)) {
 			t.Errorf("%.100q: %.100q, %v; want %.100q", answer, ids, err, want)
 		}
 	}
-	c.err = &egress.Failure{Party: egress.Host, Message: "away"}
+	c.err = &safehttp.Failure{Party: safehttp.Host, Message: "away"}
 	if _, err := s.Deliver(t.Context(), "https://relay.example", []byte("sealed")); !errors.Is(err, c.err) {
 		t.Errorf("error = %v, want the courier's", err)
 	}

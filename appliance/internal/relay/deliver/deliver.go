@@ -1,7 +1,7 @@
 // Package deliver delivers envelopes to other relays on behalf of authenticated clients.
 // Envelopes for this relay are stored directly.
 //
-// It checks the form of an envelope and leaves the content encrypted. Package egress
+// It checks the form of an envelope and leaves the content encrypted. Package safehttp
 // makes the connections.
 //
 // This package is a part of the program holdmail. To deposit and fetch mail, begin with
@@ -15,7 +15,7 @@ import (
 	"io"
 	"net/http"
 
-	egress "github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/ratelimit/quota"
@@ -34,9 +34,9 @@ type Mailbox interface {
 	CheckAndCharge(ctx context.Context, packed []byte) error
 }
 
-// Courier is the part of egress.Courier that this package calls.
+// Courier is the part of safehttp.Courier that this package calls.
 type Courier interface {
-	Send(ctx context.Context, to egress.Endpoint, m egress.Message) error
+	Send(ctx context.Context, to safehttp.Endpoint, m safehttp.Message) error
 }
 
 // Service delivers envelopes. It is safe for concurrent use, and must not be copied.
@@ -46,7 +46,7 @@ type Service struct {
 	Slots   *Slots
 	// OwnEndpoints lists the endpoints of this relay, from its settings. Envelopes for
 	// one of them are stored without a connection.
-	OwnEndpoints []egress.Endpoint
+	OwnEndpoints []safehttp.Endpoint
 
 	direct directEndpoints
 }
@@ -55,11 +55,11 @@ type Service struct {
 // message ids from the relay's answer, or an empty slice. While it runs, it counts towards
 // each of the limits, of which the last must be the widest.
 //
-// It returns egress.ErrEndpoint if endpoint is not a valid destination, ErrBusy if it
-// finds no slot, ErrStopping if this relay stops, and an *egress.Failure if the
+// It returns safehttp.ErrEndpoint if endpoint is not a valid destination, ErrBusy if it
+// finds no slot, ErrStopping if this relay stops, and an *safehttp.Failure if the
 // delivery fails elsewhere. It also returns the errors of Mailbox, and membudget.ErrBusy.
 func (s *Service) Deliver(ctx context.Context, endpoint string, packed []byte, limits ...quota.Limit) (ids []string, err error) {
-	to, err := egress.ParseEndpoint(endpoint)
+	to, err := safehttp.ParseEndpoint(endpoint)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func (s *Service) Deliver(ctx context.Context, endpoint string, packed []byte, l
 		return nil, err
 	}
 	defer s.Slots.release(d)
-	r, err := s.send(ctx, to, egress.Message{Body: packed, Progress: d.progress}, false)
+	r, err := s.send(ctx, to, safehttp.Message{Body: packed, Progress: d.progress}, false)
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ type Stored struct {
 	Archive bool               // it goes to an archive
 	Size    int64              // the body has this many bytes
 	Body    io.WriterTo        // read once there is memory for it
-	Header  func() http.Header // it becomes egress.Message.Header
+	Header  func() http.Header // it becomes safehttp.Message.Header
 
 	Copy      bool   // it goes to a mailbox or an archive, from where it is not sent on
 	Recipient string // the name of the mailbox that this copy is for
@@ -103,12 +103,12 @@ type Stored struct {
 //
 // It returns the errors of Deliver, but not the errors of Mailbox, which it does not use. It also returns the errors of
 // e.Body, and ErrUnconfirmed.
-func (s *Service) Send(ctx context.Context, to egress.Endpoint, e Stored, limits ...quota.Limit) error {
+func (s *Service) Send(ctx context.Context, to safehttp.Endpoint, e Stored, limits ...quota.Limit) error {
 	if err := to.Deliverable(); err != nil {
 		return err
 	}
 	return s.load(ctx, e, limits, func(ctx context.Context, packed []byte, d *delivery) error {
-		r, err := s.send(ctx, to, egress.Message{Body: packed, Header: e.HeaderFor(e.Recipient), Progress: d.progress, Refuses: verdict.MayEnd}, true)
+		r, err := s.send(ctx, to, safehttp.Message{Body: packed, Header: e.HeaderFor(e.Recipient), Progress: d.progress, Refuses: verdict.MayEnd}, true)
 		switch {
 		case err != nil:
 			return err
@@ -146,7 +146,7 @@ func (e Stored) Confirm() {
 }
 
 // Post sends a message with a Stream, under the same limits as Send.
-func (s *Service) Post(ctx context.Context, to egress.Endpoint, m egress.Message, limits ...quota.Limit) error {
+func (s *Service) Post(ctx context.Context, to safehttp.Endpoint, m safehttp.Message, limits ...quota.Limit) error {
 	ctx, d, err := s.Slots.acquire(ctx, 0, limits)
 	if err != nil {
 		return err

@@ -24,18 +24,18 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/network/source"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api/node"
-	outbound "github.com/holdmail/holdmail/appliance/internal/relay/deliver"
+	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/natloop"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
-	ingress "github.com/holdmail/holdmail/appliance/internal/relay/listen"
+	"github.com/holdmail/holdmail/appliance/internal/relay/listen"
 	"github.com/holdmail/holdmail/appliance/internal/relay/listen/connlimit"
 	"github.com/holdmail/holdmail/appliance/internal/relay/listen/httpsconfig"
 	"github.com/holdmail/holdmail/appliance/internal/relay/losses"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/appliance/internal/relay/owners"
 	"github.com/holdmail/holdmail/appliance/internal/relay/report/problems"
-	page "github.com/holdmail/holdmail/appliance/internal/relay/report/statuspage"
+	"github.com/holdmail/holdmail/appliance/internal/relay/report/statuspage"
 	"github.com/holdmail/holdmail/appliance/internal/relay/request"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server/notifications"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server/permissions"
@@ -66,10 +66,10 @@ type Appliance struct {
 	owners        ownerList
 	notifications notifications.Service
 	certificates  *httpsconfig.Set // nil for plain HTTP
-	listeners     ingress.Listeners
+	listeners     listen.Listeners
 	sources       *source.Rules
 	waiters       *mailbox.Waiters
-	forwarding    *outbound.Slots
+	forwarding    *deliver.Slots
 	dispatch      *dispatch.Service
 	losses        *losses.Record
 	webhooks      []homeComputer
@@ -81,7 +81,7 @@ type Appliance struct {
 	former        hang.Latest[[]status.LeftBehind]
 	problems      *problems.Collector
 	alerts        alerts
-	page          *page.Server
+	page          *statuspage.Server
 	metrics       net.Listener    // nil if there are no figures for Prometheus
 	control       *control.Server // nil if the operator's socket is off or cannot be opened
 }
@@ -157,7 +157,7 @@ func (a *Appliance) open() (err error) {
 		Log:      a.log,
 	}
 	limiter := connlimit.New(a.connections, a.sources.PeerNetwork)
-	if a.listeners, err = ingress.Open(listenOptions(c, a.certificates.TLSConfig(), a.sockets), limiter); err != nil {
+	if a.listeners, err = listen.Open(listenOptions(c, a.certificates.TLSConfig(), a.sockets), limiter); err != nil {
 		return err
 	}
 	// From here on nothing can fail, and each part uses those before it.
@@ -176,7 +176,7 @@ func (a *Appliance) open() (err error) {
 	a.figures = status.InTurn(a.snapshot)
 	a.problems = a.newProblems()
 	a.alerts = a.newAlerts()
-	a.page = page.New(page.Options{
+	a.page = statuspage.New(statuspage.Options{
 		Listen: c.Page, HostPort: c.PageHostPort, Group: c.ControlGroup, Installation: c.Installation, Status: a.problems.Status, Log: a.log,
 	})
 	a.metrics = a.openMetrics()
@@ -232,14 +232,14 @@ func (a *Appliance) Close() error {
 }
 
 // listenOptions returns where the relay listens. tls is nil for plain HTTP.
-func listenOptions(c config.Config, tls *tls.Config, sockets *systemd.Sockets) ingress.Options {
-	return ingress.Options{
+func listenOptions(c config.Config, tls *tls.Config, sockets *systemd.Sockets) listen.Options {
+	return listen.Options{
 		Address:        net.JoinHostPort(c.BindAddress, strconv.Itoa(int(c.Port))),
 		TLS:            tls,
 		ProxyProtocol:  c.ProxyProtocol,
 		TrustedProxies: c.TrustedProxies,
-		Unix:           ingress.Unix{Path: c.UnixSocket, Mode: c.UnixMode, Source: c.UnixSource},
-		Onion:          ingress.Onion{Address: c.Onion.Listen, Mode: c.Onion.Mode, Group: c.Onion.Group, Circuits: c.Onion.Circuits},
+		Unix:           listen.Unix{Path: c.UnixSocket, Mode: c.UnixMode, Source: c.UnixSource},
+		Onion:          listen.Onion{Address: c.Onion.Listen, Mode: c.Onion.Mode, Group: c.Onion.Group, Circuits: c.Onion.Circuits},
 		Sockets:        sockets,
 	}
 }
