@@ -2,9 +2,6 @@
 // The engines expire mail by this age, so no wall clock can expire it.
 //
 // It stores nothing. An engine keeps the result of Clock.Save with its data.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package age
 
 import (

@@ -4,9 +4,6 @@
 // It never writes to the disk, because clients that poll would wear out an SD card. An
 // engine that keeps challenges over an orderly restart saves the result of Close and
 // passes it to Restore. The package does not know what a challenge is for.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package challenge
 
 import (

@@ -2,9 +2,6 @@
 // position of a message or a delivery from its id alone, even after it was removed.
 //
 // It stores no ids. It knows recipients only by their hashes.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package ids
 
 import (

@@ -1,8 +1,5 @@
 // Package policyroom decides which policy records make room for another one, so that all engines
 // decide alike. It does not know how they are stored.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package policyroom
 
 import "time"

@@ -2,9 +2,6 @@
 // the public Internet, and those that do not identify a client.
 //
 // It does not know why a caller asks.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package ipaddr
 
 import "net/netip"

@@ -1,9 +1,6 @@
 // Package onion recognises the names of onion services (Tor's rend-spec-v3).
 //
 // It does not use Tor and does not check that a service exists.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package onion
 
 import (

@@ -2,9 +2,6 @@
 //
 // A goroutine's stack grows to what it needs at most, and a goroutine that then waits keeps it. A
 // thousand requests that wait for mail would keep 8 MiB of unused stacks.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package ownstack
 
 import (

@@ -2,9 +2,6 @@
 //
 // A control character can move the cursor, hide what was printed, or answer on behalf of
 // the user. Characters that change the direction of text make it read as another text.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package terminal
 
 import (

@@ -3,9 +3,6 @@
 //
 // It builds a request's URL from the owner's target and the sender's path and query, so that a sender cannot override what
 // the owner has set. It makes no requests itself.
-//
-// This package is a part of the program holdmail. To receive webhooks, begin with
-// [github.com/holdmail/holdmail/appliance/webhook/pull].
 package target
 
 import (

@@ -4,9 +4,6 @@
 //
 // The package has both ends of the socket. It does not know how the relay collects its answers, nor
 // where the socket is.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package control
 
 const (

@@ -3,9 +3,6 @@
 // It has a list of checks for each. Their findings are in the order in which to act on them, because a
 // cause comes before what it causes. The package changes nothing, and does not know how the findings
 // are shown.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package doctor
 
 import (

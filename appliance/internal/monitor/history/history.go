@@ -4,9 +4,6 @@
 // A Log reads the journal, which only one process can open. While holdmail pull runs, a Server gives
 // other processes access to its Log over a Unix socket, and a Client has the same methods. The package
 // does not decrypt requests, and does not know how they are handed over.
-//
-// This package is a part of the program holdmail. To receive webhooks, begin with
-// [github.com/holdmail/holdmail/appliance/webhook/pull].
 package history
 
 import (

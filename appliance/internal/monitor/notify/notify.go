@@ -3,9 +3,6 @@
 //
 // A call says only that there is mail, without the recipient and the sender. The HTTP client decides
 // which addresses may be called.
-//
-// This package is a part of the program holdmail. To configure a relay, begin with
-// [github.com/holdmail/holdmail/appliance/config].
 package notify
 
 import (

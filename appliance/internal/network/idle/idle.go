@@ -1,8 +1,5 @@
 // Package idle ends calls that stand still or are very slow, however long they take as a
 // whole. It knows contexts and readers, and does not know HTTP.
-//
-// This package is a part of the program holdmail. To deposit and fetch mail, begin with
-// [github.com/holdmail/holdmail/appliance/client].
 package idle
 
 import (

@@ -2,9 +2,6 @@
 // requests and answers are small, so it can limit connections and times much more than for mail.
 //
 // It does not know what the clients ask for, nor who may connect.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package localserver
 
 import (

@@ -4,9 +4,6 @@
 //
 // Documents from the network are cached for a few seconds. The package does not verify
 // signatures, but a caller whose signature does not verify can Refresh the document.
-//
-// This package is a part of the program holdmail. To deposit and fetch mail, begin with
-// [github.com/holdmail/holdmail/appliance/client].
 package resolve
 
 import (

@@ -3,9 +3,6 @@
 // machine from such requests, and other machines from port scans.
 //
 // It does not know what the requests mean.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package safehttp
 
 import (

@@ -2,9 +2,6 @@
 // client's address, and the prefixes that limits and budgets are kept for.
 //
 // It knows no budget. It believes forwarding headers only of trusted proxies.
-//
-// This package is a part of the program holdmail. To configure a relay, begin with
-// [github.com/holdmail/holdmail/appliance/config].
 package source
 
 import (

@@ -2,9 +2,6 @@
 //
 // It changes one block between two marks and keeps every other byte. It does not open
 // files and does not run Tor.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package torrc
 
 import (

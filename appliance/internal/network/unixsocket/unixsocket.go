@@ -1,9 +1,6 @@
 // Package unixsocket opens Unix sockets whose permissions decide who can connect.
 //
 // It does not know what is said over them.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package unixsocket
 
 import (

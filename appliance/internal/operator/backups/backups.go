@@ -3,9 +3,6 @@
 //
 // The backups in a folder have numbers, because the clock of a small board may be wrong: the newest one
 // always has the highest. The package does not know what is in a backup.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package backups
 
 import (

@@ -2,9 +2,6 @@
 // what is wrong.
 //
 // It changes nothing, starts no program, and does not know what a torrc means.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package torhost
 
 import (

@@ -2,9 +2,6 @@
 // errors with a status, JSON, limits on request bodies, the router, CORS, and the request log.
 //
 // What the calls mean is defined in the packages below it, such as didcomm and hooks.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package api
 
 import (

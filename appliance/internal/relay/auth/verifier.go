@@ -2,9 +2,6 @@
 // signatures that clients make over them.
 //
 // It does not depend on HTTP, and does not know what the DID gives access to.
-//
-// This package is a part of the program holdmail. To deposit and fetch mail, begin with
-// [github.com/holdmail/holdmail/appliance/client].
 package auth
 
 import (

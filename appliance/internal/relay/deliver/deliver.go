@@ -3,9 +3,6 @@
 //
 // It checks the form of an envelope and leaves the content encrypted. Package safehttp
 // makes the connections.
-//
-// This package is a part of the program holdmail. To deposit and fetch mail, begin with
-// [github.com/holdmail/holdmail/appliance/client].
 package deliver
 
 import (

@@ -6,9 +6,6 @@
 // index of the notes, so that a restart at any moment loses nothing. It may then send an envelope twice.
 //
 // It does not know how policies come into the store, nor how requests are made.
-//
-// This package is a part of the program holdmail. To set a delivery policy, begin with
-// [github.com/holdmail/holdmail/appliance/client].
 package dispatch
 
 import (

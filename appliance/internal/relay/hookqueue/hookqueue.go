@@ -8,9 +8,6 @@
 //
 // Relays that share a Store also share a Registry, and tell each other about polls, deliveries and
 // answers. A sender, a poll and an answer can then meet although each reaches another relay.
-//
-// This package is a part of the program holdmail. To receive webhooks, begin with
-// [github.com/holdmail/holdmail/appliance/webhook/pull].
 package hookqueue
 
 import (

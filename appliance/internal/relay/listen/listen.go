@@ -2,9 +2,6 @@
 // for Tor. It also reads PROXY headers.
 //
 // It does not know what a request is.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package listen
 
 import (

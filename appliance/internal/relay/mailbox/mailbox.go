@@ -2,9 +2,6 @@
 //
 // It reads the recipients' key ids and leaves the content encrypted. Its callers must have
 // authenticated the owner of a mailbox. It does not depend on HTTP.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package mailbox
 
 import (

@@ -2,9 +2,6 @@
 // refusals. The packages below it are the parts. docs/openpayload.md describes them.
 //
 // It reads the public members of an envelope and never decodes its payload. It knows neither HTTP nor the store.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package openpayload
 
 import (

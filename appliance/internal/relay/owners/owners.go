@@ -1,9 +1,6 @@
 // Package owners has the list of owners for whom the relay keeps mail, from the settings or a file.
 //
 // It does not know what mail is, nor how owners prove that a DID is theirs.
-//
-// This package is a part of the program holdmail. To configure a relay, begin with
-// [github.com/holdmail/holdmail/appliance/config].
 package owners
 
 import (

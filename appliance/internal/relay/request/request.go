@@ -3,9 +3,6 @@
 // what it was charged, and where its result is counted.
 //
 // It does not know what the request asks for.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package request
 
 import (

@@ -3,9 +3,6 @@
 // A URL counts once its owner has confirmed it with a code that was sent there, so that nobody can
 // make the relay call somebody else. The URLs are in a small document of their own, which holds no DID. Several
 // relays can share it.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package subscription
 
 import (

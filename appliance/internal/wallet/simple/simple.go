@@ -2,9 +2,6 @@
 // recognizes such policies again.
 //
 // It does not know how a policy gets to a relay.
-//
-// This package is a part of the program holdmail. To set a delivery policy, begin with
-// [github.com/holdmail/holdmail/appliance/client].
 package simple
 
 import (

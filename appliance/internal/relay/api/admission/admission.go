@@ -1,9 +1,6 @@
 // Package admission decides which budget pays for a request, and how much.
 //
 // It does not know what the request means.
-//
-// This package is a part of the program holdmail. To configure a relay, begin with
-// [github.com/holdmail/holdmail/appliance/config].
 package admission
 
 import (

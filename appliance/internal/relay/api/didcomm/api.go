@@ -3,9 +3,6 @@
 //
 // It decodes requests, calls the packages mailbox, auth and deliver, and encodes their
 // results.
-//
-// This package is a part of the program holdmail. To deposit and fetch mail, begin with
-// [github.com/holdmail/holdmail/appliance/client].
 package didcomm
 
 import (

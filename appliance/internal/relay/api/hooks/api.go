@@ -3,9 +3,6 @@
 //
 // It does not check the signatures of senders, since it does not have their secrets. It does
 // not interpret bodies. It does not know how deliveries are encrypted or stored.
-//
-// This package is a part of the program holdmail. To receive webhooks, begin with
-// [github.com/holdmail/holdmail/appliance/webhook/pull].
 package hooks
 
 import (

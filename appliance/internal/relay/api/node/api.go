@@ -3,9 +3,6 @@
 //
 // It passes on the calls in Routes and no others. It does not know what they mean, except for the look-up
 // of a DID: it answers for a did:peer:2 itself, and tests the node with a look-up.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package node
 
 import (

@@ -2,9 +2,6 @@
 // docs/openpayload.md describes them.
 //
 // It decodes requests, calls the packages below openpayload, and encodes their results.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package payloads
 
 import (

@@ -1,9 +1,6 @@
 // Package services finds the services that delivery policies name, and gives a relay a name of its own.
 //
 // It makes no requests itself, and does not know what is sent to a service.
-//
-// This package is a part of the program holdmail. To set a delivery policy, begin with
-// [github.com/holdmail/holdmail/appliance/client].
 package services
 
 import (

@@ -5,9 +5,6 @@
 // It serves a certificate even if the clock of this machine says that the certificate has
 // expired: the clock of a Raspberry Pi stops without power and may start in 1970, while
 // its clients know the time.
-//
-// This package is a part of the program holdmail. To configure a relay, begin with
-// [github.com/holdmail/holdmail/appliance/config].
 package certificate
 
 import (

@@ -3,9 +3,6 @@
 //
 // A slow client is served for as long as bytes move and connections are free. The package does not
 // know what a request asks for.
-//
-// This package is a part of the program holdmail. To configure a relay, begin with
-// [github.com/holdmail/holdmail/appliance/config].
 package connlimit
 
 import (

@@ -2,9 +2,6 @@
 //
 // Each change takes two calls. The first checks it and returns the bytes to sign, and stores nothing. The second
 // brings the signature, and is final when it returns. The package knows neither messages nor HTTP.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package directory
 
 import (

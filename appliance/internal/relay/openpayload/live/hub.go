@@ -1,9 +1,6 @@
 // Package live pushes envelopes to recipients that are connected by WebSocket.
 //
 // It stores nothing, and does not know who may connect.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package live
 
 import (

@@ -6,9 +6,6 @@
 // that a repeat is recognised.
 //
 // The package knows neither DIDs nor policies: a recipient is an opaque name, called a box.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package parcel
 
 import (

@@ -2,9 +2,6 @@
 //
 // It reads the document of the DID for each proof, so a key that is removed is refused at once. It knows neither
 // messages nor HTTP.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package proof
 
 import (

@@ -2,9 +2,6 @@
 // recipient, or else by the services in its document.
 //
 // Package parcel stores them, and package dispatch sends them on. This package does not know how they arrive.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package relay
 
 import (

@@ -3,9 +3,6 @@
 //
 // The format is a few lines of text, and the client library of Prometheus would make the program larger
 // by megabytes.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package metrics
 
 import (

@@ -5,9 +5,6 @@
 // the operator asks for a link to it. Package localpage keeps other users and other web pages out.
 //
 // The package does not know how the figures are collected, nor how the operator asks for a link.
-//
-// This package is a part of the program holdmail. To run a relay, begin with
-// [github.com/holdmail/holdmail/appliance].
 package statuspage
 
 import (
