@@ -2,6 +2,8 @@
 //
 // Get its settings from [config.Load], and pass them to [New]. [Appliance.Serve] answers requests until its context ends,
 // and [Appliance.Close] comes after it.
+//
+// The room appliance may import: relay, config.
 package appliance
 
 import (

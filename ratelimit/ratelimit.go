@@ -7,6 +7,8 @@
 //
 // This package is a part of the program holdmail. To set a relay's limits, begin with
 // [github.com/holdmail/holdmail/appliance/config].
+//
+// The room ratelimit may import: no other room.
 package ratelimit
 
 import (

@@ -7,6 +7,8 @@
 //
 // This package is a part of the program holdmail. To run a relay, begin with
 // [github.com/holdmail/holdmail/appliance].
+//
+// The room storage may import: ratelimit.
 package storage
 
 import (

@@ -5,6 +5,8 @@
 //
 // This package is a part of the program holdmail. To run a relay, begin with
 // [github.com/holdmail/holdmail/appliance].
+//
+// The room systemd may import: no other room.
 package systemd
 
 import (

@@ -8,6 +8,8 @@
 // in it, and how slowly it may arrive. An answer that ends early is an error. Errors and
 // ids contain nothing that a terminal could take for a command. The package never opens
 // an envelope and does not save any.
+//
+// The room client may import: network, status, outgoing, policy, storage, did, base.
 package client
 
 import (

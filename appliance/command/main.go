@@ -6,6 +6,8 @@
 //
 // This package is a part of the program holdmail. To run a relay, begin with
 // [github.com/holdmail/holdmail/appliance].
+//
+// The room command may import: operator, wallet, home, cli, config, status, outgoing, did, base.
 package command
 
 import (

@@ -6,6 +6,8 @@
 //
 // This package is a part of the program holdmail. To make and use a DID, begin with
 // [github.com/holdmail/holdmail/appliance/client/identity].
+//
+// The room did may import: no other room.
 package did
 
 import (

@@ -6,6 +6,8 @@
 //
 // This package is a part of the program holdmail. To deposit and fetch mail, begin with
 // [github.com/holdmail/holdmail/appliance/client].
+//
+// The room outgoing may import: base.
 package outgoing
 
 import (

@@ -5,6 +5,8 @@
 //
 // This package is a part of the program holdmail. To set a delivery policy, begin with
 // [github.com/holdmail/holdmail/appliance/client].
+//
+// The room policy may import: did, base.
 package policy
 
 import (

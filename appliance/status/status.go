@@ -6,6 +6,8 @@
 //
 // This package is a part of the program holdmail. To run a relay, begin with
 // [github.com/holdmail/holdmail/appliance].
+//
+// The room status may import: outgoing, storage, base.
 package status
 
 import (

@@ -6,6 +6,8 @@
 //
 // The package does not parse or decompress a body. It does not know how requests are encrypted,
 // stored or sent.
+//
+// The room webhook may import: no other room.
 package webhook
 
 import (

@@ -1,7 +1,7 @@
 // Command holdmail holds mail for people while they are offline. It is a DIDComm relay, a relay for webhooks, and the
 // client for both.
 //
-// It imports only command.
+// The room cmd may import: command.
 package main
 
 import "github.com/holdmail/holdmail/appliance/command"

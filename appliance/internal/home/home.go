@@ -1,6 +1,10 @@
 // Package home opens what a home computer has: its key, its relay, and the last status of its pull.
 //
 // It knows nothing of hooks and deliveries.
+//
+// The room home is the side of a home computer: pair, hook and pull. Its commands are in the packages below whose names end
+// in cmd.
+// The room home may import: cli, config, monitor, pull, hooks, network, status, outgoing, storage, webhook, base, systemd.
 package home
 
 import (

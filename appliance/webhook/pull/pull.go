@@ -12,6 +12,9 @@
 // sender made it. It does not know how a target is reached: package program has two ways.
 //
 // docs/dev/home.md follows a delivery from the relay to its targets, and explains its states and the terms used here.
+//
+// The room pull may import: hooks, network, status, outgoing, storage, webhook, base. Packages pairing and seal belong to
+// it.
 package pull
 
 import (

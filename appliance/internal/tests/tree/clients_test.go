@@ -32,7 +32,7 @@ func clientPackages(t *testing.T) map[string][]string {
 		}
 	}
 	for p := range imports {
-		if isIn(p, "clients client-commands") {
+		if isIn(p, "~/wallet/... ~/home/... ~/cli/... appliance/client/... appliance/webhook/...") {
 			visit(p, nil)
 		}
 	}
@@ -45,7 +45,7 @@ func clientPackages(t *testing.T) map[string][]string {
 // The clients run on systems for which the relay does not compile, and Linux has the same border.
 func TestClientsImportNoPartOfTheRelay(t *testing.T) {
 	for p, chain := range clientPackages(t) {
-		if isIn(p, "assembly apis subjects engines") {
+		if isIn(p, "~/relay/... "+engines) {
 			t.Errorf("a client imports the relay: %s", strings.Join(chain, " imports "))
 		}
 	}

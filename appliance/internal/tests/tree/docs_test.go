@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -32,7 +33,7 @@ func TestTheMapsOfPackagesNameEveryFile(t *testing.T) {
 	for _, f := range files {
 		comments[f.folder] += f.comment
 	}
-	for _, folder := range []string{"storage/bolt", "storage/redis", commands + "walletcmd/receiving"} {
+	for _, folder := range []string{"storage/bolt", "storage/redis", "appliance/internal/wallet/receiving"} {
 		named := regexp.MustCompile(`\w+\.go\b`).FindAllString(comments[folder], -1)
 		for _, f := range files {
 			if name := path.Base(f.name); f.folder == folder && f.comment == "" && !slices.Contains(named, name) {
@@ -42,47 +43,36 @@ func TestTheMapsOfPackagesNameEveryFile(t *testing.T) {
 	}
 }
 
-func TestTheMapOfThisFolderIsShortAndComplete(t *testing.T) {
+func TestTheMapOfApplianceIsShortAndComplete(t *testing.T) {
 	text := read(t, "appliance/README.md")
 	if lines := strings.Count(text, "\n"); lines > 40 {
 		t.Errorf("appliance/README.md has %d lines, want at most 40", lines)
 	}
-	want := map[string]string{} // The values are headings.
-	for _, f := range sourceFiles(t) {
-		if rest, ok := strings.CutPrefix(f.folder, "appliance/"); ok {
-			folder, _, _ := strings.Cut(rest, "/")
-			want[folder] = "Inner folders"
+	for _, r := range rooms {
+		if folder, ok := strings.CutPrefix(r.opener(), "appliance/"); ok && !strings.Contains(text, "`"+folder+"/`") {
+			t.Errorf("appliance/README.md does not name %s/", folder)
 		}
 	}
-	for _, folder := range recommendedPackages(t) {
-		if rest, ok := strings.CutPrefix(folder, "appliance/"); ok {
-			folder, _, _ := strings.Cut(rest, "/")
-			want[folder] = "Folders to use"
-		}
-	}
-	got := map[string]string{}
-	for section := range strings.SplitSeq(text, "\n## ") {
-		heading, _, _ := strings.Cut(section, "\n")
-		for _, m := range regexp.MustCompile("`(\\w+)/`").FindAllStringSubmatch(section, -1) {
-			got[m[1]] = heading
-			if want[m[1]] == "" {
-				t.Errorf("appliance/README.md names %s/, which has no Go code", m[1])
-			}
-		}
-	}
-	for folder, heading := range want {
-		if got[folder] != heading {
-			t.Errorf("appliance/README.md has %s/ below %q, want it below %q", folder, got[folder], heading)
+	for _, m := range regexp.MustCompile("`([\\w/]+)/`").FindAllStringSubmatch(text, -1) {
+		if !hasFile("appliance", m[1]) {
+			t.Errorf("appliance/README.md names %s/, which does not exist", m[1])
 		}
 	}
 }
 
-func TestThePictureOfTheArchitectureShowsEveryPart(t *testing.T) {
+func TestThePictureOfTheArchitectureShowsEachRoomOnItsFloor(t *testing.T) {
 	_, picture, _ := strings.Cut(read(t, "docs/dev/architecture.md"), "```\n")
 	picture, _, _ = strings.Cut(picture, "```")
-	for _, p := range parts {
-		if !slices.Contains(strings.Fields(picture), strings.ToUpper(p.name)) {
-			t.Errorf("the first picture of docs/dev/architecture.md does not show %s", strings.ToUpper(p.name))
+	floors := map[string]string{}
+	for line := range strings.Lines(picture) {
+		words := strings.Fields(line)
+		for _, word := range words {
+			floors[word] = words[0]
+		}
+	}
+	for _, r := range rooms {
+		if floors[r.name] != strconv.Itoa(r.floor) {
+			t.Errorf("the first picture of docs/dev/architecture.md has %s on floor %q, want %d", r.name, floors[r.name], r.floor)
 		}
 	}
 }

@@ -22,7 +22,7 @@ func mayConnect() map[string]string {
 		"appliance/internal/tests/porttest":               "for tests",
 		"storage/redis/redistest":                         "for tests",
 		"appliance/internal/tests/proxytest":              "for tests",
-		commands + "walletcmd/wallettest":                 "for tests",
+		"appliance/internal/wallet/wallettest":            "for tests",
 	}
 }
 

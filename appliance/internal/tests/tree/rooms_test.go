@@ -1,127 +1,128 @@
 package tree
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"go/parser"
-	"go/token"
-	"io/fs"
-	"os"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 )
 
-const (
-	module   = "github.com/holdmail/holdmail"
-	root     = "../../../.."
-	commands = "appliance/internal/"
-)
-
-// A part is a group of packages. They may import each other, and the packages of the parts in mayImport.
-type part struct {
+// A room is a group of packages, which may import each other and the packages of the rooms in mayImport.
+type room struct {
 	name      string
-	packages  string // packages has folders. "a/..." is a with all below it, and the longest match decides.
+	floor     int
+	packages  string // the first is the one whose comment opens the room
 	mayImport string
 }
 
-// parts are the parts that docs/dev/architecture.md shows. A new package belongs to the part of the folder above it,
-// if that is listed with "/...". Any other package is a foundation.
-var parts = []part{{
-	name:      "commands",
-	packages:  "cmd/... packaging/...",
-	mayImport: "client-commands assembly apis subjects engines clients settings storage foundations",
-}, {
-	name:      "client-commands",
-	packages:  below(commands, "walletcmd/... homecmd/... shared/..."),
-	mayImport: "clients settings storage foundations",
-}, {
-	name:      "assembly",
-	packages:  "appliance appliance/internal/relay/...",
-	mayImport: "apis subjects engines clients settings storage foundations",
-}, {
-	name:      "apis",
-	packages:  below("appliance/", "api/... admission ingress/... internal/relay/onionprivacy internal/invitation internal/problems metrics page"),
-	mayImport: "subjects clients storage foundations",
-}, {
-	name: "subjects",
-	packages: below("appliance/", "mailbox/... auth owners request dispatch/... outbound services notify/subscription "+
-		"webhook/queue openpayload/... internal/losses/... internal/receipts internal/relay/natloop internal/turnedaway"),
-	mayImport: "storage foundations",
-}, {
-	name:      "clients",
-	packages:  below("appliance/", "client/... webhook/pull/... webhook/pairing doctor/... control operator internal/watch/alert"),
-	mayImport: "storage foundations",
-}, {
-	name:      "settings",
-	packages:  "appliance/config/...",
-	mayImport: "storage foundations",
-}, {
-	name:      "engines",
-	packages:  "storage/bolt storage/redis/...",
-	mayImport: "storage foundations",
-}, {
-	name:      "storage",
-	packages:  "storage/...",
-	mayImport: "foundations",
-}, {
-	name:     "foundations",
-	packages: "... appliance/internal/network/idle appliance/internal/network/source storage/clock storage/filelock",
-}}
+// rooms are those of docs/dev/architecture.md. In all lists of packages, "~/" stands for "appliance/internal/", and "a/..."
+// for a with all below it.
+var rooms = []room{
+	{"cmd", 9, "cmd/holdmail", "command"},
+	{"command", 8, "appliance/command", "operator wallet home cli config status outgoing did base"},
+	{"operator", 7, "~/operator/...", "wallet home cli relay config monitor client pull network status outgoing storage did base systemd"},
+	{"appliance", 6, "appliance", "relay config"},
+	{"wallet", 6, "~/wallet/...", "cli config client network status outgoing policy storage did base"},
+	{"home", 6, "~/home/...", "cli config monitor pull hooks network status outgoing storage webhook base systemd"},
+	{"cli", 5, "~/cli/...", "config monitor client network status outgoing policy storage did base"},
+	{"relay", 5, "~/relay/...", "config monitor pull hooks network status outgoing policy storage did webhook base ratelimit systemd"},
+	{"config", 4, "appliance/config", "pull hooks network status storage did base ratelimit"},
+	{"monitor", 4, "~/monitor/...", "pull hooks network status outgoing storage webhook base"},
+	{"client", 3, "appliance/client/...", "network status outgoing policy storage did base"},
+	{"pull", 3, "appliance/webhook/pull/... appliance/webhook/pairing appliance/webhook/seal", "hooks network status outgoing storage webhook base"},
+	{"hooks", 2, "~/hooks/...", "storage webhook base"},
+	{"network", 2, "~/network/...", "outgoing storage did base"},
+	{"status", 2, "appliance/status", "outgoing storage base"},
+	{"outgoing", 1, "appliance/outgoing", "base"},
+	{"policy", 1, "appliance/policy", "did base"},
+	{"storage", 1, "storage/...", "ratelimit"},
+	{"did", 0, "appliance/did", ""},
+	{"webhook", 0, "appliance/webhook", ""},
+	{"base", 0, "~/base/...", ""},
+	{"ratelimit", 0, "ratelimit/...", ""},
+	{"systemd", 0, "systemd", ""},
+}
 
-// A ban refuses imports that the parts would allow. Its lists have folders, or names of parts. It does not apply
-// if either package is in except.
+// forTests has the packages that are in no room. They may import anything, and only tests import them.
+const forTests = "~/tests/... packaging/..."
+
+// relayLayers has the folders of the room relay. Each imports only those of later lines.
+var relayLayers = []string{
+	"server",
+	"engine report",
+	"api",
+	"openpayload",
+	"dispatch",
+	"deliver losses",
+	"listen mailbox",
+	"request auth owners subscription hookqueue receipts",
+}
+
+// A ban refuses imports that the rooms would allow. It does not apply if either package is in except.
 type ban struct{ rule, from, imports, except string }
 
+const (
+	engines  = "storage/bolt storage/redis/..."
+	assembly = "~/relay/server/... ~/relay/engine ~/relay/listen/httpsconfig" // builds the relay from its settings
+	apis     = "~/relay/api/... ~/relay/listen/... ~/relay/report/..."
+)
+
 var bans = []ban{{
+	rule:    "only the relay's assembly and the operator import an engine",
+	from:    "...",
+	imports: engines,
+	except:  assembly + " ~/operator/... storage/redis/redistest",
+}, {
+	rule:    "only the assembly knows the settings, and passes options to the rest of the relay",
+	from:    "~/relay/...",
+	imports: "appliance/config",
+	except:  assembly,
+}, {
 	rule:    "HTTP and its statuses belong to the APIs",
-	from:    "subjects storage/... ratelimit/... appliance/status",
+	from:    "~/relay/... storage/... ratelimit/... appliance/status",
 	imports: "net/http/...",
-	except:  below("appliance/", "dispatch outbound request openpayload/live internal/losses"),
+	except:  assembly + " " + apis + " ~/relay/dispatch ~/relay/deliver ~/relay/request ~/relay/openpayload/live ~/relay/losses",
+}, {
+	rule:    "what handles mail knows neither the home computer nor the checks of an operator",
+	from:    "~/relay/...",
+	imports: "appliance/webhook/pull/... appliance/webhook/pairing ~/monitor/...",
+	except:  assembly + " " + apis,
 }, {
 	rule:    "an API never sees a transaction",
-	from:    "apis",
+	from:    apis,
 	imports: "storage/table storage/bolt/...",
 }, {
-	rule:    "storage knows neither DIDs nor webhooks nor the network, and takes only durable from below appliance",
-	from:    "storage/...",
-	imports: "appliance/...",
-	except:  "storage/durable",
+	rule:    "the settings need only the setup code of a home computer",
+	from:    "appliance/config",
+	imports: "appliance/webhook/pull/... appliance/webhook/pairing",
 }, {
 	rule:    "a format makes no connection",
-	from:    "appliance/did appliance/policy/... appliance/internal/hooks/conch " + commands + "walletcmd/didcrypt",
-	imports: "net/http/... appliance/outgoing appliance/internal/network/safehttp appliance/internal/network/resolve appliance/client",
-}, {
-	rule:    "an engine knows no other engine",
-	from:    "engines",
-	imports: "storage/bolt storage/redis",
-}, {
-	rule:    "the wallet knows no home computer",
-	from:    commands + "walletcmd/...",
-	imports: commands + "homecmd/...",
+	from:    "appliance/did appliance/policy ~/wallet/simple ~/hooks/conch ~/wallet/didcrypt",
+	imports: "net/http/... appliance/outgoing ~/network/safehttp ~/network/resolve appliance/client",
 }, {
 	rule:    "the inbox page is a front of the wallet, and has no rule that a command needs",
-	from:    commands + "...",
-	imports: commands + "walletcmd/inboxcmd",
-}, {
-	rule:    "what the commands share knows none of them",
-	from:    commands + "shared/...",
-	imports: below(commands, "walletcmd/... homecmd/..."),
-}, {
-	rule:    "a home computer knows no wallet",
-	from:    commands + "homecmd/...",
-	imports: commands + "walletcmd/...",
+	from:    "appliance/...",
+	imports: "~/wallet/inboxcmd",
+	except:  "appliance/command",
 }}
 
 // checkImport returns the rule that one package breaks if it imports another. A package of this module is named by its folder.
 func checkImport(from, imported string) error {
-	own, other := partOf(from), partOf(imported)
-	if other.name != "" && other.name != own.name && !slices.Contains(strings.Fields(own.mayImport), other.name) {
-		return fmt.Errorf("%s may not import %s, but only: %s", own.name, other.name, strings.TrimSpace(own.name+" "+own.mayImport))
+	if isIn(from, forTests) {
+		return nil
 	}
-	if matches(commands+"walletcmd/...", from) && isFront(imported) {
+	if isIn(imported, forTests) {
+		return errors.New("only tests import it")
+	}
+	if !matches("net/...", imported) {
+		if err := checkRooms(from, imported); err != nil {
+			return err
+		}
+	}
+	if matches("~/wallet/...", from) && isFront(imported) {
 		return errors.New("a front of the wallet has no rule that another part of the wallet needs")
 	}
 	for _, b := range bans {
@@ -132,111 +133,190 @@ func checkImport(from, imported string) error {
 	return nil
 }
 
-// isFront reports whether a package is walletcmd, or a package with commands below it.
-func isFront(folder string) bool {
-	return matches(commands+"walletcmd/...", folder) && strings.HasSuffix(folder, "cmd")
+func checkRooms(from, imported string) error {
+	own, other := roomOf(from), roomOf(imported)
+	switch {
+	case own.name == "" || other.name == "":
+		return errors.New("one of them is in no room")
+	case own != other && !slices.Contains(strings.Fields(own.mayImport), other.name):
+		return fmt.Errorf("%s may not import %s", own.name, other.name)
+	case own != other || own.name != "relay":
+		return nil
+	}
+	ownFolder, ownLayer := layerOf(from)
+	otherFolder, otherLayer := layerOf(imported)
+	if ownLayer < 0 || otherLayer < 0 {
+		return errors.New("one of them is in no line of relayLayers")
+	}
+	if ownFolder != otherFolder && otherLayer <= ownLayer {
+		return fmt.Errorf("%s is not below %s in the relay", otherFolder, ownFolder)
+	}
+	return nil
 }
 
-// partOf returns the part of a package. For a package of the standard library's net, the part has no name.
-func partOf(folder string) (found part) {
-	if matches("net/...", folder) {
-		return part{}
-	}
-	longest := -1
-	for _, p := range parts {
-		for pattern := range strings.FieldsSeq(p.packages) {
-			if n := len(strings.TrimSuffix(pattern, "...")); matches(pattern, folder) && n > longest {
-				found, longest = p, n
-			}
+// layerOf returns the folder of the room relay that has a package, and its line in relayLayers, or -1.
+func layerOf(p string) (folder string, layer int) {
+	folder, _, _ = strings.Cut(strings.TrimPrefix(p, expand("~/relay/")), "/")
+	return folder, slices.IndexFunc(relayLayers, func(line string) bool { return slices.Contains(strings.Fields(line), folder) })
+}
+
+// isFront reports whether a package has commands of the wallet.
+func isFront(folder string) bool {
+	return matches("~/wallet/...", folder) && strings.HasSuffix(folder, "cmd")
+}
+
+// roomOf returns the room of a package, or one without a name.
+func roomOf(folder string) (found room) {
+	for _, r := range rooms {
+		if isIn(folder, r.packages) {
+			found = r
 		}
 	}
 	return found
 }
 
-// isIn reports whether a list names a package, or its part.
+// opener returns the package whose comment describes the room.
+func (r room) opener() string {
+	return expand(strings.TrimSuffix(strings.Fields(r.packages)[0], "/..."))
+}
+
+// isIn reports whether a list names a package.
 func isIn(folder, list string) bool {
-	own := partOf(folder).name
-	return slices.ContainsFunc(strings.Fields(list), func(entry string) bool { return entry == own || matches(entry, folder) })
+	return slices.ContainsFunc(strings.Fields(list), func(pattern string) bool { return matches(pattern, folder) })
 }
 
 func matches(pattern, folder string) bool {
-	above, withAllBelow := strings.CutSuffix(pattern, "...")
-	return pattern == folder || withAllBelow && strings.HasPrefix(folder+"/", above)
+	above, withAllBelow := strings.CutSuffix(expand(pattern), "...")
+	if withAllBelow {
+		return strings.HasPrefix(folder+"/", above)
+	}
+	return above == folder
 }
 
-// below puts a prefix before each entry of a list.
-func below(prefix, list string) string { return prefix + strings.ReplaceAll(list, " ", " "+prefix) }
+func expand(packages string) string { return strings.ReplaceAll(packages, "~/", "appliance/internal/") }
 
-func TestLayers(t *testing.T) {
+func TestImportsFollowTheRooms(t *testing.T) {
 	checked := map[[2]string]bool{}
 	for _, f := range sourceFiles(t) {
+		if roomOf(f.folder).name == "" && !isIn(f.folder, forTests) {
+			t.Errorf("%s is in no room", f.name)
+		}
 		for _, imported := range f.imports {
 			p, inModule := strings.CutPrefix(imported, module+"/")
-			if !inModule && !matches("net/...", p) || checked[[2]string{f.folder, p}] {
+			hasRules := inModule || matches("net/...", p)
+			if !hasRules || checked[[2]string{f.folder, p}] {
 				continue
 			}
 			checked[[2]string{f.folder, p}] = true
 			if err := checkImport(f.folder, p); err != nil {
-				t.Errorf("%s imports %s: %v\nIf one of the packages is new, see whether parts has it in the right part.", f.name, p, err)
+				t.Errorf("%s imports %s: %v", f.name, p, err)
 			}
+		}
+	}
+}
+
+func TestRoomsImportOnlyLowerFloors(t *testing.T) {
+	for _, r := range rooms {
+		for name := range strings.FieldsSeq(r.mayImport) {
+			i := slices.IndexFunc(rooms, func(other room) bool { return other.name == name })
+			if i < 0 || rooms[i].floor >= r.floor {
+				t.Errorf("%s may import %s, which is no room below floor %d", r.name, name, r.floor)
+			}
+		}
+	}
+}
+
+func TestNotEvenTheTestsOfStorageImportAppliance(t *testing.T) {
+	for _, f := range goFiles(t) {
+		for _, imported := range f.imports {
+			if matches("storage/...", f.folder) && matches(module+"/appliance/...", imported) {
+				t.Errorf("%s imports %s", f.name, imported)
+			}
+		}
+	}
+}
+
+func TestEachPackageIsImportedUnderItsOwnName(t *testing.T) {
+	for _, f := range goFiles(t) {
+		if name := strings.TrimSuffix(f.pkg, "_test"); name != "main" && name != path.Base(f.folder) {
+			t.Errorf("%s is in package %s, want the name of its folder", f.name, f.pkg)
+		}
+		for _, imported := range f.renamed {
+			if matches(module+"/...", imported) {
+				t.Errorf("%s gives %s another name: rename what clashes with it", f.name, imported)
+			}
+		}
+	}
+}
+
+func TestEachRoomSaysWhatItMayImport(t *testing.T) {
+	comments := map[string]string{}
+	for _, f := range sourceFiles(t) {
+		comments[f.folder] += strings.Join(strings.Fields(f.comment), " ")
+	}
+	for _, r := range rooms {
+		want := fmt.Sprintf("The room %s may import: %s.", r.name, cmp.Or(strings.ReplaceAll(r.mayImport, " ", ", "), "no other room"))
+		if !strings.Contains(comments[r.opener()], want) {
+			t.Errorf("the comment of %s lacks: %s", r.opener(), want)
 		}
 	}
 }
 
 // Each row is a chain of imports, and the rule that its first wrong import breaks.
 func TestWrongImportsAreRefused(t *testing.T) {
-	const wallet, home = commands + "walletcmd", commands + "homecmd"
 	for _, tt := range []struct{ chain, want string }{
-		{"appliance/client appliance", "clients may not import assembly"},
-		{"appliance/client/pickup appliance/internal/relay/mailbox", "clients may not import subjects"},
-		{"appliance/webhook/pull appliance/internal/relay/hookqueue", "clients may not import subjects"},
-		{"appliance/webhook/pairing appliance/internal/relay/api", "clients may not import apis"},
-		{"appliance/webhook/pull/journal storage/bolt", "clients may not import engines"},
-		{wallet + "/sendcmd storage/redis", "client-commands may not import engines"},
-		{wallet + "/didcrypt appliance/internal/relay/mailbox", "client-commands may not import subjects"},
-		{home + "/pullcmd appliance/internal/relay/engine", "client-commands may not import assembly"},
-		{commands + "shared/cli " + commands + "admin/relaycli appliance", "client-commands may not import commands"},
-		{"appliance/client appliance/internal/base/terminal storage/bolt", "foundations may not import engines"},
-		{"appliance/client appliance/internal/new appliance/internal/relay/mailbox", "foundations may not import subjects"},
-		{"appliance/webhook/pull/journal storage/bolt/boltfile storage/bolt", "storage may not import engines"},
-		{wallet + " appliance/config storage/engineinfo storage/redis", "storage may not import engines"},
-		{home + " appliance/internal/monitor/doctor appliance/internal/relay/report/problems", "clients may not import apis"},
-		{"appliance " + wallet + "/didcrypt", "assembly may not import client-commands"},
+		{"appliance/client appliance", "client may not import appliance"},
+		{"appliance/client/pickup ~/relay/mailbox", "client may not import relay"},
+		{"appliance/webhook/pull ~/relay/hookqueue", "pull may not import relay"},
+		{"appliance/webhook/pairing ~/relay/api", "pull may not import relay"},
+		{"appliance/webhook appliance/webhook/seal", "webhook may not import pull"},
+		{"~/wallet/didcrypt ~/relay/mailbox", "wallet may not import relay"},
+		{"~/home/pullcmd ~/relay/engine", "home may not import relay"},
+		{"~/cli ~/operator/relaycli", "cli may not import operator"},
+		{"appliance/client ~/base/terminal storage", "base may not import storage"},
+		{"~/home/homecmd ~/monitor/doctor ~/relay/report/problems", "monitor may not import relay"},
+		{"~/relay/server ~/wallet/didcrypt", "relay may not import wallet"},
+		{"~/relay/server appliance/client", "relay may not import client"},
+		{"~/wallet/inbox ~/home/settings", "wallet may not import home"},
+		{"~/home ~/wallet/inbox", "home may not import wallet"},
+		{"~/cli ~/wallet/inbox", "cli may not import wallet"},
+		{"~/monitor/doctor appliance/config", "monitor may not import config"},
+		{"storage/redis appliance/did", "storage may not import did"},
+		{"storage/bolt appliance/config", "storage may not import config"},
+		{"appliance/did appliance/outgoing", "did may not import outgoing"},
+		{"appliance/client ~/new", "in no room"},
+		{"~/relay/mailbox ~/tests/porttest", "only tests"},
 
-		{"appliance/internal/relay/mailbox storage/bolt", "subjects may not import engines"},
-		{"appliance/internal/relay/mailbox appliance/internal/relay/engine", "subjects may not import assembly"},
-		{"appliance/internal/relay/mailbox appliance/internal/relay/api", "subjects may not import apis"},
-		{"appliance/internal/relay/mailbox appliance/internal/relay/listen/connlimit", "subjects may not import apis"},
-		{"appliance/internal/relay/mailbox net/http", "HTTP and its statuses"},
-		{"appliance/internal/relay/hookqueue net/http/httputil", "HTTP and its statuses"},
+		{"~/relay/mailbox ~/relay/engine", "engine is not below mailbox"},
+		{"~/relay/mailbox ~/relay/api", "api is not below mailbox"},
+		{"~/relay/mailbox ~/relay/listen/connlimit", "listen is not below mailbox"},
+		{"~/relay/report/statuspage ~/relay/server/addresses", "server is not below report"},
+		{"~/relay/server ~/relay/new", "in no line"},
+
+		{"appliance/webhook/pull/journal storage/bolt", "import an engine"},
+		{"~/wallet/sendcmd storage/redis", "import an engine"},
+		{"appliance/webhook/pull/journal storage/bolt/boltfile storage/bolt", "import an engine"},
+		{"~/wallet appliance/config storage/engineinfo storage/redis", "import an engine"},
+		{"~/relay/mailbox storage/bolt", "import an engine"},
+		{"~/relay/api/didcomm storage/bolt", "import an engine"},
+		{"storage/redis storage/bolt", "import an engine"},
+		{"~/relay/dispatch appliance/config", "only the assembly knows the settings"},
+		{"~/relay/api/didcomm appliance/config", "only the assembly knows the settings"},
+		{"~/relay/mailbox net/http", "HTTP and its statuses"},
+		{"~/relay/hookqueue net/http/httputil", "HTTP and its statuses"},
 		{"storage net/http", "HTTP and its statuses"},
-		{"storage/bolt net/http", "HTTP and its statuses"},
 		{"ratelimit net/http", "HTTP and its statuses"},
-		{"appliance/internal/relay/api/didcomm storage/bolt", "apis may not import engines"},
-		{"appliance/internal/relay/api/didcomm storage/table", "never sees a transaction"},
-		{"appliance/internal/relay/api/hooks storage/bolt/boltfile", "never sees a transaction"},
-
-		{"storage appliance/internal/relay/mailbox", "storage may not import subjects"},
-		{"storage/bolt appliance/internal/relay/mailbox", "engines may not import subjects"},
-		{"storage/redis appliance/did", "storage knows neither DIDs"},
-		{"storage/redis storage/bolt", "no other engine"},
-		{"appliance/status storage", "foundations may not import storage"},
-		{"appliance/did appliance/outgoing", "a format makes no connection"},
-		{wallet + "/inbox " + home + "/settings", "the wallet knows no home computer"},
-		{wallet + "/inboxcmd " + wallet + "/sendcmd", "a front of the wallet"},
-		{wallet + " " + wallet + "/readcmd", "a front of the wallet"},
-		{wallet + "/fetchcmd " + wallet, "a front of the wallet"},
-		{wallet + "/readcmd " + wallet + "/receiving " + wallet + "/policycmd", "a front of the wallet"},
-		{commands + "shared/cli " + wallet + "/inbox", "what the commands share"},
-		{home + " " + wallet + "/inbox", "a home computer knows no wallet"},
-
-		{"appliance/internal/relay/dispatch appliance/config", "subjects may not import settings"},
-		{"appliance/internal/relay/api/didcomm appliance/config", "apis may not import settings"},
-		{"appliance/internal/monitor/doctor appliance/config", "clients may not import settings"},
-		{"storage/bolt appliance/config", "engines may not import settings"},
-		{"appliance/internal/relay/report/statuspage appliance/internal/relay/server/addresses appliance/config", "apis may not import assembly"},
+		{"~/relay/hookqueue appliance/webhook/pull", "neither the home computer"},
+		{"~/relay/api/didcomm storage/table", "never sees a transaction"},
+		{"~/relay/api/hooks storage/bolt/boltfile", "never sees a transaction"},
+		{"appliance/config appliance/webhook/pull", "only the setup code"},
+		{"~/wallet/didcrypt appliance/outgoing", "a format makes no connection"},
+		{"~/operator/guide ~/wallet/inboxcmd", "the inbox page is a front"},
+		{"~/wallet/inboxcmd ~/wallet/sendcmd", "a front of the wallet"},
+		{"~/wallet/fetchcmd ~/wallet/walletcmd", "a front of the wallet"},
+		{"~/wallet/readcmd ~/wallet/receiving ~/wallet/policycmd", "a front of the wallet"},
 	} {
-		chain := strings.Fields(tt.chain)
+		chain := strings.Fields(expand(tt.chain))
 		var err error
 		for i := 1; i < len(chain) && err == nil; i++ {
 			err = checkImport(chain[i-1], chain[i])
@@ -247,178 +327,21 @@ func TestWrongImportsAreRefused(t *testing.T) {
 	}
 }
 
-// A check of each import therefore suffices for all chains of imports.
-func TestNoPartReachesThroughAnotherWhatItMayNotImport(t *testing.T) {
-	mayImport := map[string][]string{}
-	for _, p := range parts {
-		mayImport[p.name] = strings.Fields(p.mayImport)
-	}
-	for name, allowed := range mayImport {
-		for _, through := range allowed {
-			for _, reached := range mayImport[through] {
-				if !slices.Contains(allowed, reached) {
-					t.Errorf("%s may not import %s, but reaches it through %s", name, reached, through)
-				}
-			}
-		}
-	}
-}
-
 func TestTheRulesNameOnlyWhatExists(t *testing.T) {
-	var lists []string
-	for _, p := range parts {
-		lists = append(lists, p.packages, p.mayImport)
+	lists := []string{forTests}
+	for _, r := range rooms {
+		lists = append(lists, r.packages)
+	}
+	for folder := range strings.FieldsSeq(strings.Join(relayLayers, " ")) {
+		lists = append(lists, "~/relay/"+folder+"/...")
 	}
 	for _, b := range bans {
 		lists = append(lists, b.from, b.imports, b.except)
 	}
 	files := sourceFiles(t)
 	for entry := range strings.FieldsSeq(strings.Join(lists, " ")) {
-		isPart := slices.ContainsFunc(parts, func(p part) bool { return p.name == entry })
-		if !isPart && !matches(entry, "net/http") && !slices.ContainsFunc(files, func(f sourceFile) bool { return matches(entry, f.folder) }) {
-			t.Errorf("parts or bans names %s, which is neither a package nor a part", entry)
+		if !matches(entry, "net/http") && !slices.ContainsFunc(files, func(f sourceFile) bool { return matches(entry, f.folder) }) {
+			t.Errorf("a rule names %s, which is no package", entry)
 		}
-	}
-}
-
-// oneFileOf stands before a package in which only one file may import a module.
-const oneFileOf = "one file of "
-
-// importers returns, for each module that the tree may import, the packages that may import it.
-// An empty list allows all of them.
-func importers() map[string][]string {
-	return map[string][]string{
-		"filippo.io/age":                            {"appliance/internal/operator/wholebackup"},
-		"filippo.io/edwards25519":                   {"appliance/did", "appliance/internal/operator/recovery"},
-		"github.com/alecthomas/kong":                {oneFileOf + "appliance/config", "cmd/holdmail", "appliance/internal/cli", "appliance/internal/home/homecmd", "appliance/internal/home/settings", "appliance/internal/operator/setupcmd", "appliance/internal/wallet/wallettest"},
-		"github.com/boombuler/barcode":              {"appliance/internal/cli", "appliance/internal/relay/report/statuspage"},
-		"github.com/coder/websocket":                {"appliance/internal/relay/openpayload/live"},
-		"github.com/coreos/go-systemd/v22":          {"systemd"},
-		"github.com/decred/dcrd/dcrec/secp256k1/v4": {"appliance/did", "appliance/internal/relay/auth", "appliance/client/identity", "appliance/internal/wallet/didcrypt"},
-		"github.com/go-jose/go-jose/v4":             {"appliance/internal/wallet/didcrypt", "appliance/internal/wallet/wallettest"},
-		"github.com/go-json-experiment/json":        {"appliance/client", "appliance/internal/relay/mailbox", "appliance/internal/relay/api", "appliance/internal/relay/api/didcomm", "appliance/internal/relay/api/hooks", "appliance/internal/relay/dispatch", "appliance/internal/relay/mailbox/parts", "appliance/webhook", "appliance/webhook/pull", "appliance/internal/hooks/eventfilter", "appliance/policy", "appliance/internal/relay/openpayload", "appliance/internal/relay/openpayload/directory", "appliance/internal/relay/api/payloads", "storage/redis", "appliance/internal/wallet/didcrypt", "appliance/internal/home/pagecmd"},
-		"github.com/gomodule/redigo":                {"storage/redis", "storage/redis/redistest"},
-		"github.com/google/uuid":                    {},
-		"github.com/hanwen/go-fuse/v2":              {"appliance/internal/tests/e2e/internal/faultdisk"},
-		"github.com/hashicorp/golang-lru/v2":        {"appliance/internal/network/resolve", "appliance/internal/relay/api/admission", "appliance/internal/relay/mailbox", "appliance/internal/relay/dispatch"},
-		"github.com/julienschmidt/httprouter":       {oneFileOf + "appliance/internal/relay/api"},
-		"github.com/moby/sys/mountinfo":             {"appliance/internal/base/mounts", "appliance/internal/cli/paths"},
-		"github.com/mr-tron/base58":                 {"appliance/did"},
-		"github.com/pires/go-proxyproto":            {oneFileOf + "appliance/internal/relay/listen"},
-		"github.com/rs/cors":                        {oneFileOf + "appliance/internal/relay/api"},
-		"go.etcd.io/bbolt":                          {"storage/bolt", "storage/bolt/boltfile", "storage/bolt/internal/diskspace", "storage/bolt/internal/guard", "appliance/webhook/pull/journal"},
-		"golang.org/x/crypto":                       {"appliance/internal/relay/listen/certificate", "appliance/policy", "appliance/internal/wallet/didcrypt"},
-		"golang.org/x/net":                          {"appliance/outgoing", "appliance/internal/base/lan", "appliance/internal/network/localserver"},
-		"golang.org/x/sync":                         {},
-		"golang.org/x/sys":                          {},
-		"golang.org/x/term":                         {"appliance/internal/cli"},
-		"golang.org/x/text":                         {"storage/durable", "appliance/internal/relay/api/payloads", "appliance/internal/hooks/conch", "appliance/internal/home/atlogin", "appliance/internal/cli/contacts", "appliance/internal/wallet/inboxcmd", "appliance/internal/wallet/letter"},
-		"golang.org/x/time":                         {"ratelimit", "appliance/internal/network/resolve"},
-		"pgregory.net/rapid":                        {"storage/storagetest"},
-	}
-}
-
-func TestDependenciesHaveOneHome(t *testing.T) {
-	firstFile := map[[2]string]string{} // The keys are a module and a folder.
-	for _, f := range sourceFiles(t) {
-		for _, imported := range f.imports {
-			if first, _, _ := strings.Cut(imported, "/"); !strings.Contains(first, ".") || strings.HasPrefix(imported, module+"/") {
-				continue // the standard library, or this module
-			}
-			m, places := home(imported)
-			switch {
-			case m == "":
-				t.Errorf("%s imports %s: decide where that may be imported, and add it to importers()", f.name, imported)
-			case slices.Contains(places, oneFileOf+f.folder):
-				key := [2]string{m, f.folder}
-				if first := firstFile[key]; first != "" && first != f.name {
-					t.Errorf("%s and %s import %s, which only one file of their package may import", first, f.name, m)
-				}
-				firstFile[key] = f.name
-			case len(places) > 0 && !slices.Contains(places, f.folder):
-				t.Errorf("%s imports %s, which only %s may import: the rest of the tree must not depend on it", f.name, imported, strings.Join(places, ", "))
-			}
-		}
-	}
-}
-
-// home returns the module of an imported package, and the places that may import it.
-func home(imported string) (module string, places []string) {
-	for m, places := range importers() {
-		if imported == m || strings.HasPrefix(imported, m+"/") {
-			return m, places
-		}
-	}
-	return "", nil
-}
-
-func TestOnlyFilelockLocksFiles(t *testing.T) {
-	for _, f := range sourceFiles(t) {
-		text, err := os.ReadFile(filepath.Join(root, f.name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if f.folder != "storage/filelock" && strings.Contains(string(text), ".Flock(") {
-			t.Errorf("%s calls Flock: use storage/filelock", f.name)
-		}
-	}
-}
-
-func TestOnlyPackageEngineOpensAnEngine(t *testing.T) {
-	for _, f := range sourceFiles(t) {
-		text := read(t, f.name)
-		for _, call := range []string{" bolt.Open(", " bolt.OpenMemory(", " redis.Open("} {
-			if strings.Contains(text, call) && !isIn(f.folder, "appliance/internal/relay/engine") {
-				t.Errorf("%s calls%s): only appliance/internal/relay/engine opens an engine", f.name, call)
-			}
-		}
-	}
-}
-
-// sourceFile is a Go file that is not a test.
-type sourceFile struct {
-	name, folder string // relative to the module's root
-	pkg          string // pkg is the name of its package
-	comment      string // comment is the package comment, if this file has it
-	imports      []string
-}
-
-func sourceFiles(t testing.TB) (found []sourceFile) {
-	t.Helper()
-	walk(t, ".go", func(name string) {
-		if strings.HasSuffix(name, "_test.go") {
-			return
-		}
-		f, err := parser.ParseFile(token.NewFileSet(), filepath.Join(root, name), nil, parser.ImportsOnly|parser.ParseComments)
-		if err != nil {
-			t.Fatal(err)
-		}
-		s := sourceFile{name: name, folder: path.Dir(name), pkg: f.Name.Name, comment: f.Doc.Text()}
-		for _, i := range f.Imports {
-			s.imports = append(s.imports, strings.Trim(i.Path.Value, `"`))
-		}
-		found = append(found, s)
-	})
-	return found
-}
-
-// walk calls visit with the name of every file of this module that has the extension. It omits the
-// folders that the go command ignores, and node_modules.
-func walk(t testing.TB, extension string, visit func(name string)) {
-	t.Helper()
-	err := fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {
-		base := path.Base(name)
-		switch {
-		case err != nil:
-			return err
-		case entry.IsDir() && name != "." && (strings.ContainsAny(base[:1], "._") || base == "testdata" || base == "node_modules"):
-			return fs.SkipDir
-		case !entry.IsDir() && path.Ext(name) == extension:
-			visit(name)
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 }
