@@ -70,20 +70,6 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("the relay answered %d: %+.300q", e.Status, e.Message)
 }
 
-// Verdict says what an answer to a deposit shows about the envelope. Delivery policies follow the same rule.
-type Verdict = verdict.Verdict
-
-// The verdicts.
-const (
-	NoWord         = verdict.NoWord         // no relay is known to have answered
-	RefusedForNow  = verdict.RefusedForNow  // the answer asks for a later try
-	TooLarge       = verdict.TooLarge       // something in front of the relay has refused the size
-	RefusedForGood = verdict.RefusedForGood // a relay itself has refused the envelope
-)
-
-// Verdict returns the verdict on the answer.
-func (e *Error) Verdict() Verdict { return verdict.Of(e.Status, e.ByRelay, e.RetryAfter) }
-
 // outage is an error of the relay or of the network.
 type outage struct{ error }
 

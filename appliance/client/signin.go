@@ -15,16 +15,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
-// Texts in the Message of an Error, which are the same in all releases.
-const (
-	// NotKept begins a closed relay's refusal of mail for a stranger.
-	NotKept = verdict.NotKept
-	// NotServed is a closed relay's refusal of a stranger's call.
-	NotServed = verdict.NotServed
-	// DeliveryFailed is the format of a failed delivery, with the other relay and its status or another reason.
-	DeliveryFailed = verdict.DeliveryFailed
-)
-
 // nodeQuestionTimeout is how long the question about a relay's node may delay an error, without a proxy.
 const nodeQuestionTimeout = 5 * time.Second
 

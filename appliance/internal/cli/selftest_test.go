@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
 
@@ -23,7 +24,7 @@ func TestAGuidedSelftestThatWarnsPrintsEveryStep(t *testing.T) {
 			http.NotFound(w, r)
 		default:
 			w.WriteHeader(http.StatusForbidden)
-			io.WriteString(w, `{"error":"`+client.NotKept+`"}`)
+			io.WriteString(w, `{"error":"`+verdict.NotKept+`"}`)
 		}
 	}))
 	defer closedRelay.Close()

@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 )
 
 // Answer is what a server says to every request, and the verdict on that. No Answer confirms an envelope.
@@ -18,7 +18,7 @@ type Answer struct {
 	Status int
 	Body   string // labelled as JSON if it begins with a brace, and otherwise as HTML
 	Header string // such as "Retry-After: 60"; may be ""
-	Want   client.Verdict
+	Want   verdict.Verdict
 }
 
 // ServeHTTP reads the request, and gives the answer.
@@ -38,7 +38,7 @@ func (a Answer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // Answers returns the table.
 func Answers() []Answer {
 	const (
-		none, now, size, good = client.NoWord, client.RefusedForNow, client.TooLarge, client.RefusedForGood
+		none, now, size, good = verdict.NoWord, verdict.RefusedForNow, verdict.TooLarge, verdict.RefusedForGood
 
 		page   = "<html><h1>Try again</h1></html>"
 		closed = `{"error":"this relay keeps mail only for the owners on its list, and no recipient of this envelope is one of them"}`

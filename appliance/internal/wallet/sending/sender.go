@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
@@ -232,11 +232,11 @@ func (c letterSender) routeSender(to did.ID, envelope []byte) func(context.Conte
 func retryRank(err error) int {
 	failure, wasCalled := errors.AsType[transport.Failure](err)
 	switch {
-	case failure.Verdict == client.RefusedForNow:
+	case failure.Verdict == verdict.RefusedForNow:
 		return 4
 	case cli.IsTemporary(err):
 		return 3
-	case wasCalled && failure.Verdict != client.RefusedForGood, isUnfit(err):
+	case wasCalled && failure.Verdict != verdict.RefusedForGood, isUnfit(err):
 		return 2
 	case wasCalled:
 		return 1

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
 )
@@ -53,7 +53,7 @@ func settle(l outbox.Letter, t try, now time.Time) outbox.Letter {
 	case isUseless(t.err):
 		return ended(l, outbox.GivenUp, t.err.Error(), now)
 	case l.State == outbox.Started && !cli.IsTemporary(t.err),
-		failure.Verdict == client.RefusedForGood && !t.otherOptions,
+		failure.Verdict == verdict.RefusedForGood && !t.otherOptions,
 		errors.Is(t.err, errTooLate):
 		return givenUp(l, t.err.Error(), now)
 	case now.After(l.Until()) && !t.bySend && mayBeLast(t.err):
@@ -71,7 +71,7 @@ func settle(l outbox.Letter, t try, now time.Time) outbox.Letter {
 	case l.Upload != nil && failure.RateLimited: // the next try goes on where this one has stopped
 		return l
 	case errors.Is(t.err, errTooSlow), errors.Is(t.err, transport.ErrPartsLost): // each try costs as much as a refused upload
-		failure.Verdict = client.RefusedForNow
+		failure.Verdict = verdict.RefusedForNow
 	}
 	if pause := pauseAfter(failure, l.Size, t.delay, now.Sub(l.Since)); pause > 0 {
 		l.NextTry = now.Add(pause)
@@ -106,7 +106,7 @@ func mayBeLast(err error) bool {
 // command, and waited is the letter's age.
 func pauseAfter(f transport.Failure, size int64, held, waited time.Duration) (pause time.Duration) {
 	// A relay reads all of an envelope before it finds the mailbox full.
-	if f.Verdict == client.RefusedForNow && size >= largeLetterBytes {
+	if f.Verdict == verdict.RefusedForNow && size >= largeLetterBytes {
 		least := minUploadPause
 		if f.Wait > 0 {
 			least = min(f.Wait, maxAskedPause)

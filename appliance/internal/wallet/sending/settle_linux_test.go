@@ -12,8 +12,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/internal/tests/verdicttest"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
@@ -39,7 +39,7 @@ func TestTheTableOfAnswers(t *testing.T) {
 		s.Via = relay
 		return s
 	}
-	fates := map[client.Verdict]fate{client.NoWord: waits, client.RefusedForNow: pauses, client.TooLarge: failsFirst, client.RefusedForGood: ends}
+	fates := map[verdict.Verdict]fate{verdict.NoWord: waits, verdict.RefusedForNow: pauses, verdict.TooLarge: failsFirst, verdict.RefusedForGood: ends}
 	for _, a := range verdicttest.Answers() {
 		t.Run(a.Name, func(t *testing.T) {
 			far.answer.Store(answer{a.Status, a.Body, a.Header})

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
@@ -52,7 +52,7 @@ func TestOnlyALargeLetterThatIsRefusedForNowPauses(t *testing.T) {
 func TestThePauseGrowsWithTheWait(t *testing.T) {
 	now := time.Now()
 	refused := func(asked time.Duration) error {
-		return transport.Failure{Verdict: client.RefusedForNow, Wait: asked}
+		return transport.Failure{Verdict: verdict.RefusedForNow, Wait: asked}
 	}
 	silent := errors.New("no answer")
 	for _, tt := range []struct {

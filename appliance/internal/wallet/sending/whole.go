@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
@@ -51,7 +51,7 @@ func (p *parcel) sendOrProbe(ctx context.Context, route did.Route, send func() e
 	for range 2 {
 		err = send()
 		failure := transport.FailureIn(err)
-		isCut := failure.MayHaveArrived && failure.Verdict == client.NoWord && len(p.envelope) > maxLetterBytes
+		isCut := failure.MayHaveArrived && failure.Verdict == verdict.NoWord && len(p.envelope) > maxLetterBytes
 		if !isCut || !isDirect || p.relayOf(route).line.Probe(ctx) != transport.Present {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
+	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 )
 
 // remedied is the error with advice that package client returns when a relay refuses the sender's DID.
@@ -26,7 +27,7 @@ func (c call) relay() string {
 func (c call) theirs() string { return "the recipient's relay at " + terminal.Line(c.endpoint) }
 
 // explain returns the error of a call as a sentence for the sender.
-func (c call) explain(v client.Verdict) error {
+func (c call) explain(v verdict.Verdict) error {
 	answer, answered := errors.AsType[*client.Error](c.err)
 	signIn, hasRemedy := errors.AsType[remedied](c.err)
 	switch {
@@ -40,9 +41,9 @@ func (c call) explain(v client.Verdict) error {
 		return fmt.Errorf("%s cannot be reached: %w", c.relay(), c.err)
 	case isTooLarge(answer):
 		return fmt.Errorf("the message is too large for %s: encrypted, it is %d bytes; %s", c.relay(), c.size.posted, c.size.whatFits(answer))
-	case v == client.RefusedForGood:
+	case v == verdict.RefusedForGood:
 		return fmt.Errorf("%s refused the message (%s)", c.relay(), quote(answer))
-	case v == client.RefusedForNow || client.Temporary(answer):
+	case v == verdict.RefusedForNow || client.Temporary(answer):
 		return c.explainDelay(answer)
 	case c.exitAdvice != "" && c.via == "" && answer.Status == http.StatusForbidden:
 		return fmt.Errorf("%s has not taken the message: the answer (%s) may be from a proxy in front of it that refuses Tor; %s", c.relay(), quote(answer), c.exitAdvice)

@@ -12,13 +12,14 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
+	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
 // IsUnlisted reports whether a closed relay has refused a call because the DID is not on its list.
 func IsUnlisted(err error) bool {
 	refused, ok := errors.AsType[*client.Error](err)
-	return ok && refused.Status == http.StatusForbidden && (strings.Contains(refused.Message, client.NotServed) || strings.Contains(refused.Message, client.NotKept))
+	return ok && refused.Status == http.StatusForbidden && (strings.Contains(refused.Message, verdict.NotServed) || strings.Contains(refused.Message, verdict.NotKept))
 }
 
 // AskIfListed checks whether owner is on a relay's list; pass its error to IsUnlisted. It is for a relay reached under a
@@ -32,7 +33,7 @@ func AskIfListed(ctx context.Context, relay *client.Client, owner *identity.Iden
 // IsNotKept reports whether a closed relay has refused an envelope because no recipient is on its list.
 func IsNotKept(err error) bool {
 	refused, ok := errors.AsType[*client.Error](err)
-	return ok && IsUnlisted(err) && strings.Contains(refused.Message, client.NotKept)
+	return ok && IsUnlisted(err) && strings.Contains(refused.Message, verdict.NotKept)
 }
 
 // AllowAdvice says how a DID gets on the list of owners of the relay at an address. "" is the relay of this machine.

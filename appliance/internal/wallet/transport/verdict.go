@@ -9,13 +9,14 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
+	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 )
 
 // Failure describes a failed delivery attempt. It is marked as temporary unless the refusal is permanent, the envelope is
 // too large, or the certificate is untrusted.
 type Failure struct {
 	error
-	Verdict  client.Verdict
+	Verdict  verdict.Verdict
 	Wait     time.Duration // the response's Retry-After, or 0
 	TooLarge bool          // a relay or a proxy has refused the size, which says nothing about a smaller envelope
 	// Doubtful means that the status suggests a permanent refusal, but the response is not known to come from a relay. An
@@ -76,9 +77,9 @@ func (c call) result() error {
 	}
 	f := Failure{TooLarge: isTooLarge(c.err), MayHaveArrived: !c.unsent}
 	if answer, ok := errors.AsType[*client.Error](c.err); ok {
-		f.Verdict, f.status, f.NamesLimit = answer.Verdict(), answer.Status, answer.LimitBytes > 0
-		f.Doubtful = f.Verdict == client.NoWord && (&client.Error{Status: answer.Status, ByRelay: true}).Verdict().Ends()
-		isRefusal := f.Verdict != client.NoWord || f.Doubtful
+		f.Verdict, f.status, f.NamesLimit = verdict.Of(answer.Status, answer.ByRelay, answer.RetryAfter), answer.Status, answer.LimitBytes > 0
+		f.Doubtful = f.Verdict == verdict.NoWord && verdict.MayEnd(answer.Status)
+		isRefusal := f.Verdict != verdict.NoWord || f.Doubtful
 		f.MayHaveArrived = !isRefusal || answer.Status >= http.StatusInternalServerError
 		f.RateLimited = answer.Status == http.StatusTooManyRequests && answer.Message == "Rate limit exceeded"
 		if !f.TooLarge { // a Retry-After on a 413 would also delay smaller letters

@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
@@ -19,7 +20,7 @@ import (
 const DeliverTimeout = 150 * time.Second
 
 // passedOn matches the error in which the sender's relay reports the status that it got, whether from a relay or a proxy.
-var passedOn = lazy.Regexp(fmt.Sprintf("^"+client.DeliveryFailed+"$", `\S+`, `(\d{3})`))
+var passedOn = lazy.Regexp(fmt.Sprintf("^"+verdict.DeliveryFailed+"$", `\S+`, `(\d{3})`))
 
 const errViaWithoutTor forbidden = "torsocks has asked for Tor, and a relay in your network would deliver without it"
 
