@@ -168,7 +168,7 @@ func TestSelftestPasses(t *testing.T) {
 func testSelftestPasses(t *testing.T, binds bool) {
 	r, base := newRelay(t, func(r *relay) { r.binds = binds })
 	var names []string
-	err := newClient(t, base).Selftest(t.Context(), func(s client.Step) {
+	err := newClient(t, base).Selftest(t.Context(), client.SelftestOptions{}, func(s client.Step) {
 		names = append(names, s.Name)
 		if s.Err != nil || s.Took < 0 {
 			t.Errorf("%s: %v in %v", s.Name, s.Err, s.Took)
@@ -200,7 +200,7 @@ func TestSelftestNamesTheStepThatFails(t *testing.T) {
 		t.Run(tt.last, func(t *testing.T) {
 			_, base := newRelay(t, tt.fault)
 			var last client.Step
-			err := newClient(t, base).Selftest(t.Context(), func(s client.Step) { last = s })
+			err := newClient(t, base).Selftest(t.Context(), client.SelftestOptions{}, func(s client.Step) { last = s })
 			if err == nil || last.Name != tt.last || !errors.Is(err, last.Err) || !strings.Contains(err.Error(), tt.says) {
 				t.Errorf("ended at %q with %v; want %q to say %q", last.Name, err, tt.last, tt.says)
 			}
@@ -210,7 +210,7 @@ func TestSelftestNamesTheStepThatFails(t *testing.T) {
 
 func TestSelftestFailsAgainstAnotherServer(t *testing.T) {
 	base := serve(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "hello") })
-	if err := newClient(t, base).Selftest(t.Context(), func(client.Step) {}); err == nil {
+	if err := newClient(t, base).Selftest(t.Context(), client.SelftestOptions{}, func(client.Step) {}); err == nil {
 		t.Error("passed against a server that is no relay")
 	}
 }

@@ -26,11 +26,13 @@ func calls(t *testing.T, c *client.Client) map[string]func() ([]string, error) {
 		t.Fatal(err)
 	}
 	return map[string]func() ([]string, error){
-		"health":   func() ([]string, error) { return nil, c.Health(t.Context()) },
-		"deposit":  func() ([]string, error) { return c.Deposit(t.Context(), []byte("{}")) },
-		"deliver":  func() ([]string, error) { return c.Deliver(t.Context(), owner, "https://other.example", []byte("{}")) },
-		"prove":    func() ([]string, error) { _, err := c.Prove(t.Context(), owner); return nil, err },
-		"selftest": func() ([]string, error) { return nil, c.Selftest(t.Context(), func(client.Step) {}) },
+		"health":  func() ([]string, error) { return nil, c.Health(t.Context()) },
+		"deposit": func() ([]string, error) { return c.Deposit(t.Context(), []byte("{}")) },
+		"deliver": func() ([]string, error) { return c.Deliver(t.Context(), owner, "https://other.example", []byte("{}")) },
+		"prove":   func() ([]string, error) { _, err := c.Prove(t.Context(), owner); return nil, err },
+		"selftest": func() ([]string, error) {
+			return nil, c.Selftest(t.Context(), client.SelftestOptions{}, func(client.Step) {})
+		},
 		"fetch": func() (ids []string, err error) {
 			err = c.Receive(t.Context(), client.Proof{}, 0, func(m client.Message) error { ids = append(ids, m.ID); return nil })
 			return ids, err

@@ -38,19 +38,14 @@ type SelftestOptions struct {
 	Largest  bool // send and fetch an envelope at the relay's limit
 }
 
-// Selftest is SelftestWith without options.
-func (c *Client) Selftest(ctx context.Context, report func(Step)) error {
-	return c.SelftestWith(ctx, SelftestOptions{}, report)
-}
-
-// SelftestWith deposits, fetches and removes one envelope with a temporary identity. It
+// Selftest deposits, fetches and removes one envelope with a temporary identity. It
 // also checks that the relay rejects a replayed challenge and a forged signature. It
 // calls report after each step, and stops at the first step that fails. It then removes its
 // envelope, or reports a warning if it cannot.
 //
 // A closed relay refuses the envelopes, because the identity is not on its list of owners. The
 // self-test has then passed, if each refusal is the relay's own.
-func (c *Client) SelftestWith(ctx context.Context, o SelftestOptions, report func(Step)) error {
+func (c *Client) Selftest(ctx context.Context, o SelftestOptions, report func(Step)) error {
 	marked := *c
 	marked.selftest = true
 	t := &trial{relay: &marked}

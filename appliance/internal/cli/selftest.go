@@ -81,7 +81,7 @@ func RunSelftest(ctx context.Context, address string, relay *client.Client, opti
 	}
 	show("")
 	var failed client.Step
-	err := relay.SelftestWith(ctx, options, func(s client.Step) {
+	err := relay.Selftest(ctx, options, func(s client.Step) {
 		brief = brief && s.Err == nil && s.Warning == ""
 		show(stepText(s))
 		if failed.Err == nil { // the clean-up after a failure is a step too

@@ -299,7 +299,7 @@ func testClosed(ctx context.Context, relay installed.Relay, c config.Config) err
 		return err
 	}
 	refused := false
-	if err := local.Selftest(ctx, func(s client.Step) { refused = s.Name == client.StepClosed }); err != nil {
+	if err := local.Selftest(ctx, client.SelftestOptions{}, func(s client.Step) { refused = s.Name == client.StepClosed }); err != nil {
 		return fmt.Errorf("testing the relay: %w", err)
 	}
 	if !refused {

@@ -59,7 +59,7 @@ func TestARelayIsEmptyAfterASelftest(t *testing.T) {
 		url, stop := start(t, c)
 		relay, err := client.New(url)
 		if err == nil {
-			err = relay.Selftest(t.Context(), func(client.Step) {})
+			err = relay.Selftest(t.Context(), client.SelftestOptions{}, func(client.Step) {})
 		}
 		if err != nil {
 			t.Error(err)

@@ -96,7 +96,7 @@ func TestARelayOnEachEngineHoldsMail(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if err := relay.Selftest(t.Context(), func(client.Step) {}); err != nil {
+				if err := relay.Selftest(t.Context(), client.SelftestOptions{}, func(client.Step) {}); err != nil {
 					t.Errorf("%s: %v", base, err)
 				}
 			}

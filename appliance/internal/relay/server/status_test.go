@@ -162,7 +162,7 @@ func TestARelayWithoutItsSocketHoldsMail(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := relay.Selftest(t.Context(), func(client.Step) {}); err != nil {
+	if err := relay.Selftest(t.Context(), client.SelftestOptions{}, func(client.Step) {}); err != nil {
 		t.Error(err)
 	}
 	log.mu.Lock()
