@@ -61,7 +61,7 @@ func (f Fetch) Run(ctx context.Context) error {
 				history, _ = folder.History()
 			}
 		}
-		return f.run(ctx, relays, pickups, printedLines{pickup.Lines{Out: os.Stdout}}, history)
+		return f.run(ctx, relays, pickups, printedLines{jsonLines{out: os.Stdout}}, history)
 	}
 	folder, err := f.openOut()
 	if err != nil {
@@ -89,12 +89,12 @@ func (f Fetch) printedFolder() *pickup.Folder {
 }
 
 // printedLines prints messages where the progress of their transfer may be shown.
-type printedLines struct{ pickup.Lines }
+type printedLines struct{ jsonLines }
 
 // Save implements pickup.Store.
 func (l printedLines) Save(m client.Message) error {
 	defer cli.HideTransfers()()
-	return l.Lines.Save(m)
+	return l.jsonLines.Save(m)
 }
 
 // pickups returns a Pickup for each relay of a list: the --relay flags, or else the identity's

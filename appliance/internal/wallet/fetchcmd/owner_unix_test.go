@@ -29,7 +29,7 @@ func TestFetchSavesNothingThatTheOwnerCannotRead(t *testing.T) {
 		wallettest.WantError(t, cmp.Or(os.Chmod(folder, 0o777), os.Chmod(filepath.Dir(folder), 0o755), syscall.Seteuid(nobody)), "")
 		defer syscall.Seteuid(0)
 	}
-	pickups := []pickup.Pickup{{Owner: owner, Store: pickup.Lines{Out: out}}}
+	pickups := []pickup.Pickup{{Owner: owner, Store: jsonLines{out: out}}}
 	var f Fetch
 	f.Identity = file
 	f.saveForRead(pickups)

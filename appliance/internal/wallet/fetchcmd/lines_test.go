@@ -1,4 +1,4 @@
-package pickup_test
+package fetchcmd
 
 import (
 	"os"
@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
-	"github.com/holdmail/holdmail/appliance/client/pickup"
 )
 
 func TestLinesWritesALineForEachMessage(t *testing.T) {
@@ -17,8 +16,8 @@ func TestLinesWritesALineForEachMessage(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer out.Close()
-	l := pickup.Lines{Out: out}
-	if err := save(l, "a", `{"x":"<&>"}`); err != nil {
+	l := jsonLines{out: out}
+	if err := l.Save(client.Message{ID: "a", Envelope: `{"x":"<&>"}`}); err != nil {
 		t.Fatal(err)
 	}
 	if err := l.Save(client.Message{ID: "b", Envelope: "\né\u009b\x7f\u202e😀", Received: time.UnixMilli(1767225600123).UTC()}); err != nil {
@@ -41,8 +40,8 @@ func TestLinesIntoAPipe(t *testing.T) {
 	}
 	defer r.Close()
 	defer w.Close()
-	l := pickup.Lines{Out: w}
-	if err := save(l, "a", "m"); err != nil {
+	l := jsonLines{out: w}
+	if err := l.Save(client.Message{ID: "a", Envelope: "m"}); err != nil {
 		t.Fatal(err)
 	}
 	if err := l.Sync(); err != nil {
