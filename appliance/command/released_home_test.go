@@ -22,8 +22,8 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/keyfile"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
-	"github.com/holdmail/holdmail/appliance/webhook/pairing"
 )
 
 func TestReleasedContactsOpen(t *testing.T) {
@@ -106,8 +106,8 @@ func TestReleasedFiltersAndTheirStatesOpen(t *testing.T) {
 
 func TestReleasedPairingStaysWithItsComputer(t *testing.T) {
 	forReleasesWith(t, "home.json", func(t *testing.T, h releasedHome) {
-		bound, err := pairing.Check(h.config("relay.json"), pairing.Computer{ID: "other"})
-		if !bound || !errors.Is(err, pairing.ErrOtherComputer) || !strings.Contains(err.Error(), "ann-pi") {
+		bound, err := keyfile.Check(h.config("relay.json"), keyfile.Computer{ID: "other"})
+		if !bound || !errors.Is(err, keyfile.ErrOtherComputer) || !strings.Contains(err.Error(), "ann-pi") {
 			t.Errorf("Check = %v, %v; want that it belongs to ann-pi", bound, err)
 		}
 	})

@@ -25,6 +25,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/keyfile"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/outgoing"
@@ -53,24 +54,24 @@ type ComputerFlag struct {
 }
 
 // Computer returns the computer that a pairing must belong to.
-func (f ComputerFlag) Computer() pairing.Computer {
+func (f ComputerFlag) Computer() keyfile.Computer {
 	if f.AnyComputer {
-		return pairing.Computer{}
+		return keyfile.Computer{}
 	}
-	return pairing.ThisComputer()
+	return keyfile.ThisComputer()
 }
 
 // Claim returns an error if the key file belongs to another computer. It binds one that belongs to none.
 func (f ComputerFlag) Claim(path string, log *slog.Logger) error {
 	here := f.Computer()
-	bound, err := pairing.Check(path, here)
-	if errors.Is(err, pairing.ErrOtherComputer) {
+	bound, err := keyfile.Check(path, here)
+	if errors.Is(err, keyfile.ErrOtherComputer) {
 		return fmt.Errorf("%w; nothing is fetched here. If this computer replaces that one, stop holdmail pull there, and run %s pair --adopt here", err, cli.ProgramName())
 	}
 	if err != nil || bound || here.ID == "" {
 		return err
 	}
-	if err := pairing.Bind(path, here); err != nil {
+	if err := keyfile.Bind(path, here); err != nil {
 		log.Warn("the pairing cannot be bound to this computer, so a copy of it also works on other computers", "cause", err)
 	}
 	return nil

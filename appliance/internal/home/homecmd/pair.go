@@ -20,8 +20,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home"
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/keyfile"
 	"github.com/holdmail/holdmail/appliance/status"
-	"github.com/holdmail/holdmail/appliance/webhook/pairing"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/storage/durable"
 )
@@ -117,7 +117,7 @@ Then start to fetch the webhooks:
 }
 
 func (p Pair) adopt(path string) error {
-	if err := pairing.Bind(path, p.Computer()); err != nil {
+	if err := keyfile.Bind(path, p.Computer()); err != nil {
 		return err
 	}
 	_, err := fmt.Printf(`%s belongs to this computer now. Stop holdmail pull on the former computer, if it still runs there.
@@ -137,7 +137,11 @@ func (p Pair) key(path string) (seal.Key, error) {
 			return seal.Key{}, err
 		}
 	}
-	k, err := pairing.CreateFor(path, p.PostQuantum, p.Computer())
+	k, err := seal.NewKey(p.PostQuantum)
+	if err != nil {
+		return seal.Key{}, err
+	}
+	err = keyfile.Create(path, k, p.Computer())
 	if errors.Is(err, fs.ErrExist) {
 		return k, fmt.Errorf("%w: this computer already has a key; holdmail pair --show prints its setup code", err)
 	}

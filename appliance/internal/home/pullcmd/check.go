@@ -20,9 +20,9 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home/hookfile"
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/keyfile"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
-	"github.com/holdmail/holdmail/appliance/webhook/pairing"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/storage/durable"
@@ -91,7 +91,7 @@ func (d Check) check(ctx context.Context) ([]doctor.Finding, error) {
 	}
 	h.Pull = withSearchPath(d.Settings, func() (*doctor.PullStatus, error) { return home.ReadStatus(h.Files.Status) })
 	h.Files.Settings, h.Files.Overridden = d.FileName(), d.overridden()
-	_, h.Pairing = pairing.Check(computer.KeyFile, d.Computer())
+	_, h.Pairing = keyfile.Check(computer.KeyFile, d.Computer())
 	return slices.Concat(d.checkVersion(ctx, computer), readDismissed(computer.State).Apply(doctor.Home(ctx, h)), accessHints(computer, target), bootHints()), nil
 }
 

@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/hooks/keyfile"
 	"github.com/holdmail/holdmail/appliance/internal/tests/proxytest"
-	"github.com/holdmail/holdmail/appliance/webhook/pairing"
 )
 
 // effect is something that a line of pull.env changes in the output of a shell script.
@@ -163,7 +163,7 @@ func TestEachNameInPullEnvHasItsEffect(t *testing.T) {
 			t.Parallel()
 			h := newHomeWithPrograms(t)
 			want := regexp.MustCompile(h.fill(e.want))
-			holdsAnyway := e.name() == "HOLDMAIL_PULL_ANY_COMPUTER" && pairing.ThisComputer().ID == ""
+			holdsAnyway := e.name() == "HOLDMAIL_PULL_ANY_COMPUTER" && keyfile.ThisComputer().ID == ""
 			if got := h.prepare(t, e, "")(); want.MatchString(got) && !holdsAnyway {
 				t.Errorf("%s: got %s also without the line:\n%s", e.script, want, got)
 			}

@@ -1,6 +1,7 @@
-package pairing
+package keyfile
 
 import (
+	"encoding/json"
 	"errors"
 	"path/filepath"
 	"strings"
@@ -18,8 +19,7 @@ func TestMachineIDs(t *testing.T) {
 
 func TestKeyFileBelongsToOneComputer(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "relay.json")
-	k, err := Create(path, false)
-	if err != nil {
+	if err := Create(path, json.RawMessage(`{"token":"secret"}`), Computer{}); err != nil {
 		t.Fatal(err)
 	}
 	laptop, desktop := Computer{"1", "laptop"}, Computer{"2", "desktop"}
@@ -36,8 +36,9 @@ func TestKeyFileBelongsToOneComputer(t *testing.T) {
 				t.Errorf("bound to %v, on %v: %v, %v", own, c, bound, err)
 			}
 		}
-		if got, err := Open(path); err != nil || got.Token() != k.Token() {
-			t.Errorf("after binding: %v, %v; want the same key", got, err)
+		var key struct{ Token string }
+		if text, err := Read(path); err != nil || json.Unmarshal(text, &key) != nil || key.Token != "secret" {
+			t.Errorf("after binding: %s, %v; want the same key", text, err)
 		}
 	}
 }

@@ -2,7 +2,7 @@
 
 // Linux may lack a machine id, as in a container.
 
-package pairing
+package keyfile
 
 import "testing"
 

@@ -1,4 +1,4 @@
-package pairing
+package keyfile
 
 import (
 	"crypto/hmac"
@@ -40,7 +40,7 @@ func computerWith(machineID string) Computer {
 
 // Check reports whether the key file at path is bound to a computer. It returns ErrOtherComputer if that computer is not c.
 func Check(path string, c Computer) (bound bool, err error) {
-	text, err := read(path)
+	text, err := Read(path)
 	if err != nil {
 		return false, err
 	}
@@ -56,7 +56,7 @@ func Check(path string, c Computer) (bound bool, err error) {
 
 // Bind makes the key file at path belong to a computer. The key stays as it is, and the file is whole after a crash.
 func Bind(path string, c Computer) error {
-	text, err := read(path)
+	text, err := Read(path)
 	if err != nil {
 		return err
 	}
