@@ -12,6 +12,7 @@ import (
 	jsonv1 "github.com/go-json-experiment/json/v1"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/hookroute"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
@@ -174,11 +175,11 @@ func open(key seal.Key, id string, received time.Time, hookHash string, sealed [
 	if r, err = webhook.Parse(plaintext); err != nil {
 		return r, "", err
 	}
-	if !slices.Contains(webhook.Methods(), r.Method) {
+	if !slices.Contains(hookroute.Methods(), r.Method) {
 		return r, "", errMethod
 	}
 	// The relay's own claim about the hook is not encrypted, and so not protected.
-	path, found := webhook.PathBelow(r.URL, func(id string) bool { return Hook{ID: id}.hash() == hookHash })
+	path, found := hookroute.PathBelow(r.URL, func(id string) bool { return Hook{ID: id}.hash() == hookHash })
 	if !found {
 		return r, "", errOtherHook
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/home/deliverylog"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/hookroute"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
@@ -90,7 +91,7 @@ func (m mask) with(secrets ...string) mask {
 // withIDOf returns a mask that also hides the id that a request was sent to, whose hook may have been removed.
 func (m mask) withIDOf(r webhook.Request) mask {
 	var id string
-	webhook.PathBelow(r.URL, func(candidate string) bool {
+	hookroute.PathBelow(r.URL, func(candidate string) bool {
 		if m.hashes[deliverylog.HookHash(candidate)] {
 			id = candidate
 		}

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/hooks/hookroute"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -202,7 +203,7 @@ func TestErrorsDoNotContainTheQuery(t *testing.T) {
 
 func TestProgramGetsPathMethodAndQuery(t *testing.T) {
 	url, got := startProgram(t, nil)
-	for _, method := range webhook.Methods() {
+	for _, method := range hookroute.Methods() {
 		_, err := newHTTP(t, url+"/{hook}/in?hook={hook}").Deliver(t.Context(), newDelivery(func(d *pull.Delivery) {
 			d.Path, d.Request.Method = "/webhook/ü", method
 			d.Request.URL = "https://relay.example/hooks/secret-id/webhook/%C3%BC?a=1&hook=bank"

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/hooks/hookroute"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
 	"github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
 	"github.com/holdmail/holdmail/appliance/internal/relay/losses"
@@ -125,7 +126,7 @@ func (a *API) Routes() []api.Route {
 // hookRoutes returns the calls of senders, to a hook and to all paths below it.
 func (a *API) hookRoutes() (routes []api.Route) {
 	for _, path := range []string{"/hooks/:id", "/hooks/:id/*path"} {
-		for _, method := range webhook.Methods() {
+		for _, method := range hookroute.Methods() {
 			routes = append(routes, api.Route{Method: method, Path: path, Class: api.ChargedByHandler, Handler: a.deliver})
 		}
 		for _, method := range []string{http.MethodHead, http.MethodOptions} {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookheader"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/hookroute"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
@@ -111,7 +112,7 @@ func closeUnread(r *http.Request, err error) error {
 // The formats have different hashes, so computers with different formats can both register one id. The first gets it.
 func (a *API) hook(r *http.Request) (*computer, storage.Hook, error) {
 	id := r.PathValue("id")
-	below, found := webhook.PathBelow(target(r), func(sent string) bool { return sent == id })
+	below, found := hookroute.PathBelow(target(r), func(sent string) bool { return sent == id })
 	if !found {
 		return nil, storage.Hook{}, nil
 	}
@@ -221,7 +222,7 @@ func (a *API) probe(w http.ResponseWriter, r *http.Request) error {
 		return notFound(r)
 	}
 	h := w.Header()
-	h.Set("Allow", strings.Join(append(webhook.Methods(), http.MethodHead, http.MethodOptions), ", "))
+	h.Set("Allow", strings.Join(append(hookroute.Methods(), http.MethodHead, http.MethodOptions), ", "))
 	// Senders of CloudEvents, such as Azure Event Grid, ask for consent (CloudEvents webhooks §4).
 	// Whoever knows the id of a hook may send to it.
 	if origin := r.Header.Get("Webhook-Request-Origin"); origin != "" {

@@ -1,9 +1,9 @@
-package webhook_test
+package hookroute_test
 
 import (
 	"testing"
 
-	"github.com/holdmail/holdmail/appliance/webhook"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/hookroute"
 )
 
 func TestPathBelow(t *testing.T) {
@@ -27,7 +27,7 @@ func TestPathBelow(t *testing.T) {
 		"https://r/hooks/x%2Fa":          "none",
 		"https://r/hooks/x;/a":           "none",
 	} {
-		got, found := webhook.PathBelow(url, func(id string) bool { return id == "x" })
+		got, found := hookroute.PathBelow(url, func(id string) bool { return id == "x" })
 		if !found {
 			got = "none"
 		}

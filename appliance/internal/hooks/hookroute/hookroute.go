@@ -1,4 +1,7 @@
-package webhook
+// Package hookroute says which requests go to a hook: their methods, and their paths below its URL.
+//
+// It does not know which of these paths a hook accepts.
+package hookroute
 
 import (
 	"net/http"
