@@ -11,12 +11,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
-// Condition returns the element of Hook.If that requires a value at a path in the JSON of an event, such as a.b=x. path
-// has the names of members and the indexes of elements. value is a decoded string, or another value as it is written.
-func Condition(path []string, value string) string {
-	return eventfilter.Condition{Path: path, Values: []string{value}}.String()
-}
-
 // checkFilter returns an error if the hook names types that its events cannot have.
 func (h Hook) checkFilter() error {
 	sender, err := signature.Of(h.Verify)

@@ -101,23 +101,6 @@ func parseFolder(path string) (string, error) {
 	return path, nil
 }
 
-// CheckURLs returns an error if a URL in the options is mistyped. Set accepts such a URL, so that it does not stop the
-// other hooks of a file.
-func (h Hook) CheckURLs() error {
-	for _, to := range h.To {
-		if _, isCommand := target.Command(to); isCommand {
-			continue
-		}
-		if err := spelling.CheckURL(to); err != nil {
-			return fmt.Errorf("the URL of to= is mistyped: %w", err)
-		}
-	}
-	if err := spelling.CheckURL(h.Relay); err != nil && h.Relay != "" {
-		return fmt.Errorf("the URL of relay= is mistyped: %w", err)
-	}
-	return nil
-}
-
 func parseRelay(text string) (string, error) {
 	u, err := url.Parse(strings.TrimRight(text, "/"))
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil {
@@ -243,7 +226,3 @@ func (r Ready) String() string {
 	}
 	return strconv.Itoa(r.Status)
 }
-
-// Senders returns two lists for a help text, in the form "a, b or c". all has the values of Hook.Verify. withTypes has
-// the senders that allow Hook.On, each with the field or header that has the type of an event.
-func Senders() (all, withTypes string) { return signature.Names(), signature.NamesWithTypes() }

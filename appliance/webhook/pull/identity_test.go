@@ -231,7 +231,7 @@ func TestSequencesOfEachSender(t *testing.T) {
 
 // senderNames returns the values of Hook.Verify, except hmac: and token, which have no ids of their own.
 func senderNames() []string {
-	all, _ := pull.Senders()
+	all := signature.Names()
 	return strings.Fields(regexp.MustCompile(`\(.*?\)|,|hmac:HEADER or token`).ReplaceAllString(all, " "))
 }
 

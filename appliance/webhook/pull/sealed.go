@@ -144,16 +144,6 @@ func Open(key seal.Key, e journal.Entry, sealed []byte) (d Delivery, err error) 
 	return d, nil
 }
 
-// OpenFor is like Open, with the hook among hooks that the delivery was sent to.
-func OpenFor(hooks []Hook, key seal.Key, e journal.Entry, sealed []byte) (Delivery, error) {
-	d, err := Open(key, e, sealed)
-	if i := slices.IndexFunc(hooks, func(h Hook) bool { return h.hash() == e.HookHash }); i >= 0 {
-		d.Hook = hooks[i]
-		d.Verified = e.Verified != "" && e.Verified == hooks[i].Verify
-	}
-	return d, err
-}
-
 // openSaved decrypts the request of a pending delivery, which it reads from the journal if necessary.
 func (p *Pull) openSaved(e *journal.Entry) (r webhook.Request, path string, err error) {
 	sealed := e.Sealed

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
@@ -55,7 +56,7 @@ func (h *home) trials() (tokens []string) {
 }
 
 func TestTrialsOfEachSenderPassAndAreNoRepeats(t *testing.T) {
-	all, withTypes := pull.Senders()
+	all, withTypes := signature.Names(), signature.NamesWithTypes()
 	senders := slices.DeleteFunc(strings.Fields(strings.ReplaceAll(all, ",", "")), func(word string) bool {
 		var h pull.Hook
 		return h.Set("verify", word) != nil

@@ -16,15 +16,6 @@ var (
 	errProbe    = errors.New("withheld: it is a probe of the sender, and has no event")
 )
 
-// CheckSecret returns an error if the sender that the hook names never has such a secret. The error does not contain it.
-func (h Hook) CheckSecret(secret string) error {
-	sender, err := signature.Of(h.Verify)
-	if err != nil {
-		return err
-	}
-	return sender.CheckSecret(secret)
-}
-
 // Signature returns headers with a fresh signature, which replace the headers of the same names in the request. It returns
 // nil unless the delivery is Verified. url is where the request goes, for senders that sign it, or "" to keep their
 // signature.

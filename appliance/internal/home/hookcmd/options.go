@@ -10,6 +10,8 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/home"
 	"github.com/holdmail/holdmail/appliance/internal/home/deliverylog"
+	"github.com/holdmail/holdmail/appliance/internal/home/hookfile"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/target"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/program"
@@ -17,8 +19,7 @@ import (
 
 // HelpVariables returns the texts that the help of Hooks takes from the table of senders.
 func HelpVariables() map[string]string {
-	all, withTypes := pull.Senders()
-	return map[string]string{"senders": all, "sendersWithTypes": withTypes}
+	return map[string]string{"senders": signature.Names(), "sendersWithTypes": signature.NamesWithTypes()}
 }
 
 // optionFlags are the flags that become the options in the line of a hook.
@@ -74,7 +75,7 @@ func (f optionFlags) apply(h pull.Hook) (pull.Hook, error) {
 		}
 	}
 	if len(f.To) > 0 { // a mistyped URL that the hook has already does not stop another change
-		if err := (pull.Hook{To: h.To}).CheckURLs(); err != nil {
+		if err := hookfile.CheckURLs(pull.Hook{To: h.To}); err != nil {
 			return h, err
 		}
 	}

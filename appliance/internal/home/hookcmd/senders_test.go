@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 )
 
@@ -16,7 +17,7 @@ func TestTheDoubtsOfAFilterAreDecidedForEachSender(t *testing.T) {
 		"paddle": {}, "hmac:HEADER": {},
 		"github": {hasBranches: true}, "bitbucket": {hasBranches: true}, "gitlab": {hasBranches: true, hasSpacesInTypes: true},
 	}
-	all, _ := pull.Senders()
+	all := signature.Names()
 	for _, name := range strings.Fields(regexp.MustCompile(`\(.*?\)|,| or `).ReplaceAllString(all, " ")) {
 		got := traits{
 			hasBranches:      len(doubtsOfFilter(pull.Hook{Verify: name, Order: "latest"})) > 0,

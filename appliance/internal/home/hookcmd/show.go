@@ -18,10 +18,12 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home/deliverylog"
 	"github.com/holdmail/holdmail/appliance/internal/home/hookfile"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/hookhash"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/program"
+	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
 
 // hookShow prints the request of a delivery.
@@ -51,7 +53,7 @@ func (s hookShow) Run(ctx context.Context) error {
 	if err != nil {
 		return cli.Interrupted(ctx, err)
 	}
-	d, err := pull.OpenFor(s.hooks(), key, found.Entry, found.Sealed)
+	d, err := openFor(s.hooks(), key, found.Entry, found.Sealed)
 	if err != nil {
 		return err
 	}
@@ -197,4 +199,14 @@ func curlDefaults(bodyBytes int) []string {
 		headers = append(headers, "Expect")
 	}
 	return headers
+}
+
+// openFor is like pull.Open, with the hook among hooks that the delivery was sent to.
+func openFor(hooks []pull.Hook, key seal.Key, e journal.Entry, sealed []byte) (pull.Delivery, error) {
+	d, err := pull.Open(key, e, sealed)
+	if i := slices.IndexFunc(hooks, func(h pull.Hook) bool { return hookhash.Text(h.ID) == e.HookHash }); i >= 0 {
+		d.Hook = hooks[i]
+		d.Verified = e.Verified != "" && e.Verified == hooks[i].Verify
+	}
+	return d, err
 }

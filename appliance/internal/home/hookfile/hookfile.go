@@ -15,8 +15,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/target"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/filelock"
@@ -50,10 +52,27 @@ func Read(path string) ([]pull.Hook, error) {
 // Warn prints a warning for each hook with a mistyped URL.
 func Warn(path string, hooks []pull.Hook) {
 	for _, h := range hooks {
-		if err := h.CheckURLs(); err != nil {
+		if err := CheckURLs(h); err != nil {
 			cli.Warn("%s: the hook %s: %v", path, h.Name, err)
 		}
 	}
+}
+
+// CheckURLs returns an error if a URL in the options of a hook is mistyped. Read accepts such a URL, so that it does not
+// stop the other hooks of a file.
+func CheckURLs(h pull.Hook) error {
+	for _, to := range h.To {
+		if _, isCommand := target.Command(to); isCommand {
+			continue
+		}
+		if err := spelling.CheckURL(to); err != nil {
+			return fmt.Errorf("the URL of to= is mistyped: %w", err)
+		}
+	}
+	if err := spelling.CheckURL(h.Relay); err != nil && h.Relay != "" {
+		return fmt.Errorf("the URL of relay= is mistyped: %w", err)
+	}
+	return nil
 }
 
 // lockTimeout is how long a command waits for another one to finish its change.

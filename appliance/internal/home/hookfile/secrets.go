@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/storage/durable"
 )
@@ -91,7 +92,7 @@ func ParseSecrets(r io.Reader, h pull.Hook) (secrets []string, err error) {
 		case len(secrets) == maxSecrets:
 			err = fmt.Errorf("want at most %d secrets", maxSecrets)
 		default:
-			err = h.CheckSecret(secret)
+			err = checkSecret(h, secret)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", i+1, err)
@@ -117,4 +118,13 @@ func RemoveSecrets(hooksPath string, h pull.Hook, others []pull.Hook) error {
 		}
 	}
 	return durable.Remove(path)
+}
+
+// checkSecret returns an error if the sender that a hook names never has such a secret. The error does not contain it.
+func checkSecret(h pull.Hook, secret string) error {
+	sender, err := signature.Of(h.Verify)
+	if err != nil {
+		return err
+	}
+	return sender.CheckSecret(secret)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/eventfilter"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 )
@@ -290,7 +291,7 @@ func comma(in *jsontext.Decoder) string {
 
 // option returns the --if that matches a field, for the shell of this system. It is "" if no condition can name the field.
 func option(path []string, value string) string {
-	condition := pull.Condition(path, value)
+	condition := eventfilter.Condition{Path: path, Values: []string{value}}.String()
 	if runtime.GOOS == "windows" { // Windows PowerShell drops the double quotes in the arguments of a program
 		condition = strings.ReplaceAll(condition, `"`, `\u0022`)
 	}
