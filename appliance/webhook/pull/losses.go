@@ -30,12 +30,6 @@ type Expired struct {
 	status.Loss
 }
 
-// Report is like Status, and also returns what the relay has turned away for some hooks.
-func (r *Relay) Report(ctx context.Context, hooks []Hook) (RelayStatus, []TurnedAway, error) {
-	s, losses, err := r.Losses(ctx, hooks)
-	return s, losses.TurnedAway, err
-}
-
 // Losses is like Status, and also returns the losses of some hooks.
 func (r *Relay) Losses(ctx context.Context, hooks []Hook) (RelayStatus, Losses, error) {
 	type counted struct {

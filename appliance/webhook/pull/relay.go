@@ -105,7 +105,7 @@ type RelayStatus struct {
 
 // Status returns the status of the relay's queue.
 func (r *Relay) Status(ctx context.Context) (s RelayStatus, err error) {
-	s, _, err = r.Report(ctx, nil)
+	s, _, err = r.Losses(ctx, nil)
 	return s, err
 }
 

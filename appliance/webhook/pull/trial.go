@@ -31,13 +31,10 @@ import (
 //
 // A nil body means an object that meets the conditions of the hook. eventType replaces the type in a body. If it is empty
 // and the hook accepts exactly one type, an untyped event gets that type, unless that would change the given body.
-func (r *Relay) Test(ctx context.Context, key seal.Key, h Hook, eventType string, body []byte) (token string, answer webhook.Response, err error) {
-	return r.TestLike(ctx, key, h, eventType, body, webhook.Request{})
-}
-
-// TestLike is like Test. For a hook with hmac: in Verify, it signs with the hash, the encoding and the prefix of a request
-// that has passed the check. Test, and a model without a signature, give SHA-256 in hex.
-func (r *Relay) TestLike(ctx context.Context, key seal.Key, h Hook, eventType string, body []byte, model webhook.Request) (token string, answer webhook.Response, err error) {
+//
+// For a hook with hmac: in Verify, Test signs with the hash, the encoding and the prefix of model, a request that has
+// passed the check. A model without a signature gives SHA-256 in hex.
+func (r *Relay) Test(ctx context.Context, key seal.Key, h Hook, eventType string, body []byte, model webhook.Request) (token string, answer webhook.Response, err error) {
 	request, token, err := newTrial(r.base, key, h, eventType, body, model)
 	if err != nil {
 		return "", answer, err
@@ -46,7 +43,7 @@ func (r *Relay) TestLike(ctx context.Context, key seal.Key, h Hook, eventType st
 	return token, answer, r.cleanError(err)
 }
 
-// newTrial returns the request of TestLike to a relay.
+// newTrial returns the request of Test to a relay.
 func newTrial(relay string, key seal.Key, h Hook, eventType string, body []byte, model webhook.Request) (r webhook.Request, token string, err error) {
 	sender, _ := signature.Of(h.Verify) // the zero Sender signs nothing
 	if err := h.checkTrial(sender, eventType); err != nil {

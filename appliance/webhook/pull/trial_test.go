@@ -35,7 +35,7 @@ func (h *home) postTrial(eventType string, body []byte) (r webhook.Request, toke
 	if err != nil {
 		h.Fatal(err)
 	}
-	if token, _, err = relay.Test(h.Context(), h.key, h.hooks[0], eventType, body); err != nil {
+	if token, _, err = relay.Test(h.Context(), h.key, h.hooks[0], eventType, body, webhook.Request{}); err != nil {
 		return r, "", err
 	}
 	return <-posted, token, nil

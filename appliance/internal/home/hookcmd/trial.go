@@ -72,7 +72,7 @@ func (c hookTest) Run(ctx context.Context) error {
 	}
 	t := trial{log: client, hook: hook, timeout: timeoutOf(hook, computer), began: time.Now()}
 	var answer webhook.Response
-	if t.token, answer, err = computer.Relay.TestLike(ctx, computer.Key, hook, c.Type, body, model); err != nil {
+	if t.token, answer, err = computer.Relay.Test(ctx, computer.Key, hook, c.Type, body, model); err != nil {
 		return err
 	}
 	if err := t.find(ctx, answer); err != nil {
