@@ -8,6 +8,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/runnable"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/program"
 )
@@ -125,11 +126,21 @@ func warnOfScripts(h pull.Hook, scripts []*program.Exec) {
 				cli.Warn("%s: %s", doubt, advice)
 			}
 		}
-		for caveat := range strings.SplitSeq(program.Caveat(path), "\n") {
+		for caveat := range strings.SplitSeq(caveatsOf(path), "\n") {
 			if !said[caveat] {
 				said[caveat] = true
 				cli.Warn("%s", caveat)
 			}
 		}
 	}
+}
+
+// caveatsOf returns what the owner must know about the program at path although it can start, with a line for each thing,
+// or "". Examples are that a batch file gets only the body, and that cmd cannot read its encoding.
+func caveatsOf(path string) string {
+	caveat := runnable.Caveat(path)
+	if m := runnable.FindMisreading(path); m != nil {
+		return strings.TrimSpace(m.Cause + "; " + m.Do + "\n" + caveat)
+	}
+	return caveat
 }

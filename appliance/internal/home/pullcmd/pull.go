@@ -12,9 +12,11 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/orphans"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/home"
 	"github.com/holdmail/holdmail/appliance/internal/home/hookfile"
@@ -23,7 +25,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
-	"github.com/holdmail/holdmail/appliance/webhook/pull/program"
 	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/filelock"
 )
@@ -132,7 +133,7 @@ func (c Pull) Run(ctx context.Context) error {
 		report.readHooks(err)
 		return hooks, err
 	}
-	defer program.CollectOrphans()()
+	defer collectOrphans()()
 	stop := c.show(ctx, p, computer, report, log)
 	defer showRunning(computer.State)()
 	finishAlerts := c.alert(ctx, computer, targets.usual, report, log)
@@ -257,4 +258,15 @@ func (c Pull) CheckStart() error {
 	}
 	_, err = hookfile.Read(computer.Hooks)
 	return err
+}
+
+// collectOrphans reaps the processes that programs leave behind, until stop is called, if this is process 1. They would
+// stay as zombies otherwise. Meanwhile the caller must start no process of its own, whose exit code could get lost.
+func collectOrphans() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var g sync.WaitGroup
+	if os.Getpid() == 1 {
+		g.Go(func() { orphans.Collect(ctx) })
+	}
+	return func() { cancel(); g.Wait() }
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/runnable"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/target"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/program"
@@ -37,7 +38,7 @@ func (f targetFlags) target(s settings.Settings) (string, error) {
 	}
 	if err != nil {
 		if hasFolder(f.Exec) {
-			err = cmp.Or(program.Check(f.Exec), err)
+			err = cmp.Or(runnable.WithRemedy(runnable.Check(f.Exec, runnable.SearchPath())), err)
 		}
 		return "", s.WrongSetting("--exec", "HOLDMAIL_PULL_EXEC", f.Exec, err)
 	}

@@ -56,3 +56,12 @@ func statProblem(path string, err error) error {
 	}
 	return problem("put the program there", "%s: %s", path, strings.TrimSuffix(errors.Unwrap(err).Error(), ".")) // Windows writes sentences
 }
+
+// WithRemedy appends the suggested fix to a Problem. It returns nil for any other error, which means that the
+// check was inconclusive.
+func WithRemedy(err error) error {
+	if p, found := errors.AsType[*Problem](err); found {
+		return fmt.Errorf("%w; %s", err, p.Do)
+	}
+	return nil
+}

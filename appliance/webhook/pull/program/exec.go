@@ -10,7 +10,6 @@ import (
 	"io"
 	"math"
 	"net/http"
-	"strings"
 	"syscall"
 	"time"
 
@@ -62,11 +61,12 @@ func NewExec(path string, timeout time.Duration, log io.Writer) (*Exec, error) {
 // String returns the path of the program.
 func (e *Exec) String() string { return e.path }
 
-// CheckStart is like Check, with the folder and the variables of a hook. The error is errors.ErrUnsupported if this kind
-// of program does not support them.
+// CheckStart returns an error with the cause if the program's file shows that it cannot start with the folder and the
+// variables of a hook. It does not run the file. The error is errors.ErrUnsupported if this kind of program does not
+// support them.
 func (e *Exec) CheckStart(h pull.Hook) error {
 	searchPath := cmp.Or(runnable.SearchPathIn(h.Env), runnable.SearchPath())
-	return cmp.Or(withRemedy(runnable.CheckOptions(e.path, h.Dir, h.Env)), withRemedy(runnable.Check(e.path, searchPath)))
+	return cmp.Or(runnable.WithRemedy(runnable.CheckOptions(e.path, h.Dir, h.Env)), runnable.WithRemedy(runnable.Check(e.path, searchPath)))
 }
 
 // Deliver runs the program with the body as its standard input, and the rest of the request in its environment. Its exit
@@ -142,7 +142,7 @@ func (e *Exec) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, 
 
 // variables returns the variables that the hook sets for a delivery, if the program can start with them.
 func (e *Exec) variables(d pull.Delivery) ([]string, error) {
-	if err := withRemedy(runnable.CheckOptions(e.path, d.Hook.Dir, d.Hook.Env)); err != nil {
+	if err := runnable.WithRemedy(runnable.CheckOptions(e.path, d.Hook.Dir, d.Hook.Env)); err != nil {
 		return nil, startError(err)
 	}
 	return hookEnvironment(d.Hook, d.Request)
@@ -170,28 +170,6 @@ func (e *Exec) exitError(h pull.Hook, code int, err error) error {
 		return startError(cause)
 	}
 	return fmt.Errorf("the program failed: %w: %w", err, cause)
-}
-
-// Check returns an error with the cause if the file at path shows that it cannot start. It does not run the file.
-func Check(path string) error { return withRemedy(runnable.Check(path, runnable.SearchPath())) }
-
-// withRemedy appends the suggested fix to a runnable.Problem. It returns nil for any other error, which means that the
-// check was inconclusive.
-func withRemedy(err error) error {
-	if p, found := errors.AsType[*runnable.Problem](err); found {
-		return fmt.Errorf("%w; %s", err, p.Do)
-	}
-	return nil
-}
-
-// Caveat returns what the owner must know about the program at path although it can start, with a line for each thing,
-// or "". Examples are that a batch file gets only the body, and that cmd cannot read its encoding.
-func Caveat(path string) string {
-	caveat := runnable.Caveat(path)
-	if m := runnable.FindMisreading(path); m != nil {
-		return strings.TrimSpace(m.Cause + "; " + m.Do + "\n" + caveat)
-	}
-	return caveat
 }
 
 // startError returns the error for a program that did not start. The system limits the size of an environment, so a

@@ -9,13 +9,9 @@
 package program
 
 import (
-	"context"
 	"io"
-	"os"
-	"sync"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/base/orphans"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/target"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 )
@@ -36,15 +32,4 @@ func DefaultTimeout(to string, h pull.Hook) time.Duration {
 		return time.Hour
 	}
 	return time.Minute
-}
-
-// CollectOrphans reaps the processes that programs leave behind, until stop is called, if this is process 1. They would
-// stay as zombies otherwise. Meanwhile the caller must start no process of its own, whose exit code could get lost.
-func CollectOrphans() (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var g sync.WaitGroup
-	if os.Getpid() == 1 {
-		g.Go(func() { orphans.Collect(ctx) })
-	}
-	return func() { cancel(); g.Wait() }
 }
