@@ -88,7 +88,7 @@ var bans = []ban{{
 }, {
 	rule:    "what handles mail knows neither the home computer nor the checks of an operator",
 	from:    "~/relay/...",
-	imports: "appliance/webhook/pull/... appliance/webhook/pairing ~/monitor/...",
+	imports: "appliance/webhook/pull/... appliance/webhook/pairing ~/hooks/keyfile ~/monitor/...",
 	except:  assembly + " " + apis,
 }, {
 	rule:    "an API never sees a transaction",
@@ -97,7 +97,7 @@ var bans = []ban{{
 }, {
 	rule:    "the settings need only the setup code of a home computer",
 	from:    "appliance/config",
-	imports: "appliance/webhook/pull/... appliance/webhook/pairing",
+	imports: "appliance/webhook/pull/... appliance/webhook/pairing ~/hooks/keyfile",
 }, {
 	rule:    "a format makes no connection",
 	from:    "appliance/did appliance/policy ~/wallet/simple ~/hooks/conch ~/wallet/didcrypt",
