@@ -26,7 +26,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/keyfile"
-	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/homedoctor"
 	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/webhook/pairing"
@@ -131,7 +131,7 @@ func (f Flags) rule() outgoing.Rule {
 }
 
 // ReadStatus returns the last status of a pull from the file at path, or nil if pull has never run.
-func ReadStatus(path string) (*doctor.PullStatus, error) {
+func ReadStatus(path string) (*homedoctor.PullStatus, error) {
 	f, err := durable.OpenFile(path, os.O_RDONLY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -143,7 +143,7 @@ func ReadStatus(path string) (*doctor.PullStatus, error) {
 	if err := errors.Join(err, f.Close()); err != nil { // on Windows, pull cannot replace it while it is open
 		return nil, err
 	}
-	s := &doctor.PullStatus{Stopped: !localserver.Listens(filepath.Join(filepath.Dir(path), settings.SocketName))}
+	s := &homedoctor.PullStatus{Stopped: !localserver.Listens(filepath.Join(filepath.Dir(path), settings.SocketName))}
 	return s, json.Unmarshal(b, s)
 }
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/relaydoctor"
 )
 
 // DropIn is the file name of a drop-in, which adds lines to a unit.
@@ -16,16 +16,16 @@ type DropIn string
 
 // The drop-ins that holdmail and its installers write. All but the last two belong to the relay's service.
 const (
-	DataDropIn       DropIn = "data.conf"              // lets the relay use a folder on another disk
-	PortsDropIn      DropIn = "ports.conf"             // lets it open a port below 1024
-	TorDropIn        DropIn = "tor.conf"               // gives its onion socket to Tor's group
-	OperatorDropIn   DropIn = "operator.conf"          // lets the user who installed it ask it without sudo
-	RetriesDropIn    DropIn = "retries.conf"           // has lines that only a newer systemd knows
-	RestoredDropIn   DropIn = "restored.conf"          // contains what a restore has recovered from the owner's drop-ins
-	UnfinishedDropIn DropIn = doctor.UnfinishedRestore // keeps it from starting with a part of a backup
-	TakeoverDropIn   DropIn = "takeover.conf"          // keeps it from starting with a part of a user's relay
-	NightlyDropIn    DropIn = "whole.conf"             // belongs to holdmail-backup, and sorts after override.conf, which may have an older command
-	ScriptsDropIn    DropIn = "00-scripts.conf"        // belongs to holdmail-pull, and sorts before the owner's drop-ins
+	DataDropIn       DropIn = "data.conf"                   // lets the relay use a folder on another disk
+	PortsDropIn      DropIn = "ports.conf"                  // lets it open a port below 1024
+	TorDropIn        DropIn = "tor.conf"                    // gives its onion socket to Tor's group
+	OperatorDropIn   DropIn = "operator.conf"               // lets the user who installed it ask it without sudo
+	RetriesDropIn    DropIn = "retries.conf"                // has lines that only a newer systemd knows
+	RestoredDropIn   DropIn = "restored.conf"               // contains what a restore has recovered from the owner's drop-ins
+	UnfinishedDropIn DropIn = relaydoctor.UnfinishedRestore // keeps it from starting with a part of a backup
+	TakeoverDropIn   DropIn = "takeover.conf"               // keeps it from starting with a part of a user's relay
+	NightlyDropIn    DropIn = "whole.conf"                  // belongs to holdmail-backup, and sorts after override.conf, which may have an older command
+	ScriptsDropIn    DropIn = "00-scripts.conf"             // belongs to holdmail-pull, and sorts before the owner's drop-ins
 )
 
 // dropIns lists them all, and says which ones are generated again on another machine.

@@ -23,8 +23,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/target"
-	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/homedoctor"
 	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -166,7 +166,7 @@ func signatureModel(ctx context.Context, log deliverylog.Log, key seal.Key, h pu
 func timeoutOf(h pull.Hook, computer home.Computer) time.Duration {
 	s, err := home.ReadStatus(filepath.Join(computer.State, settings.StatusName))
 	if err != nil || s == nil {
-		s = &doctor.PullStatus{}
+		s = &homedoctor.PullStatus{}
 	}
 	targets := h.To
 	if len(targets) == 0 {

@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home/pullcmd"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/homedoctor"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
@@ -90,10 +91,10 @@ func (s *server) findings(ctx context.Context) (found []doctor.Finding) {
 }
 
 // namedEvent matches the event whose result a finding quotes, which may have the credentials of that event.
-var namedEvent = lazy.Regexp(fmt.Sprintf(`\b`+doctor.QuotedEvent, `(\d+)`))
+var namedEvent = lazy.Regexp(fmt.Sprintf(`\b`+homedoctor.QuotedEvent, `(\d+)`))
 
 // useLog calls use with the log, unless it is empty. It writes nothing.
-func (s *server) useLog(ctx context.Context, use func(doctor.Deliveries) error) error {
+func (s *server) useLog(ctx context.Context, use func(homedoctor.Deliveries) error) error {
 	if newest, err := s.log.list(ctx, query{limit: 1}); len(newest) == 0 {
 		return err
 	}

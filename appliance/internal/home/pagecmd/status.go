@@ -13,7 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home/pullcmd"
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
-	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/homedoctor"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
@@ -35,7 +35,7 @@ type card struct {
 }
 
 // lastStatus returns nil if pull has not run. doctor reports a status that cannot be read.
-func (s *server) lastStatus() *doctor.PullStatus {
+func (s *server) lastStatus() *homedoctor.PullStatus {
 	last, _ := home.ReadStatus(filepath.Join(s.log.folder, settings.StatusName))
 	return last
 }

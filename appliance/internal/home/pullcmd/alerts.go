@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/homedoctor"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
@@ -25,7 +26,7 @@ func (c Pull) alert(ctx context.Context, computer home.Computer, target string, 
 		return func(error) {}
 	}
 	host, _ := os.Hostname() // the name is only a help
-	w := doctor.Watch{
+	w := homedoctor.Watch{
 		AlertURL: c.AlertURL, TorProxy: c.SocksProxy(), OnlyTor: c.SocksProxy() != "" || cli.IsOnion(c.Relay),
 		FindTor: cli.IsOnion(c.Relay), Proxy: http.ProxyFromEnvironment,
 		StateFile: filepath.Join(computer.State, alertsName), Name: "holdmail pull on " + cmp.Or(host, "a home computer"),
@@ -52,14 +53,14 @@ func (c Pull) alertCheck(computer home.Computer, target string, report *statusRe
 	h.Files.Settings, _ = c.SettingsFile() // as in the status
 	h.Pull = withSearchPath(c.Settings, report.status)
 	log := &history.Log{Journal: report.journal, Hooks: h.Hooks}
-	h.Log = func(_ context.Context, use func(doctor.Deliveries) error) error { return use(log) }
+	h.Log = func(_ context.Context, use func(homedoctor.Deliveries) error) error { return use(log) }
 	h.Failed = func(ctx context.Context, each func(journal.Entry)) error {
 		if usage := report.journal.Usage(); usage.Failed+usage.Waiting == 0 {
 			return nil
 		}
 		return eachFailed(ctx, log, each)
 	}
-	check := doctor.HomeAlerts(h)
+	check := homedoctor.Alerts(h)
 	return func(ctx context.Context) []doctor.Finding {
 		found := readDismissed(computer.State).Apply(check(ctx))
 		if len(c.Problems()) > 0 { // their texts may quote a secret

@@ -23,6 +23,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/hooks/keyfile"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/homedoctor"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/storage/durable"
@@ -33,7 +34,7 @@ type Check struct {
 	home.Flags
 	targetFlags
 	// Log, if it is not nil, takes the place of the usual way to the log, which writes to the journal of a stopped pull.
-	Log func(ctx context.Context, use func(doctor.Deliveries) error) error `kong:"-"`
+	Log func(ctx context.Context, use func(homedoctor.Deliveries) error) error `kong:"-"`
 }
 
 // BeforeReset makes root check the service that the machine runs for another user. It leaves the problems of the
@@ -84,15 +85,17 @@ func (d Check) check(ctx context.Context) ([]doctor.Finding, error) {
 	h := toCheck(d.Flags, computer, target)
 	h.Log = d.Log
 	if h.Log == nil {
-		h.Log = func(ctx context.Context, use func(doctor.Deliveries) error) error { return useLog(ctx, computer, use) }
+		h.Log = func(ctx context.Context, use func(homedoctor.Deliveries) error) error {
+			return useLog(ctx, computer, use)
+		}
 	}
 	h.Failed = func(ctx context.Context, each func(journal.Entry)) error {
-		return h.Log(ctx, func(log doctor.Deliveries) error { return eachFailed(ctx, log, each) })
+		return h.Log(ctx, func(log homedoctor.Deliveries) error { return eachFailed(ctx, log, each) })
 	}
-	h.Pull = withSearchPath(d.Settings, func() (*doctor.PullStatus, error) { return home.ReadStatus(h.Files.Status) })
+	h.Pull = withSearchPath(d.Settings, func() (*homedoctor.PullStatus, error) { return home.ReadStatus(h.Files.Status) })
 	h.Files.Settings, h.Files.Overridden = d.FileName(), d.overridden()
 	_, h.Pairing = keyfile.Check(computer.KeyFile, d.Computer())
-	return slices.Concat(d.checkVersion(ctx, computer), readDismissed(computer.State).Apply(doctor.Home(ctx, h)), accessHints(computer, target), bootHints()), nil
+	return slices.Concat(d.checkVersion(ctx, computer), readDismissed(computer.State).Apply(homedoctor.Check(ctx, h)), accessHints(computer, target), bootHints()), nil
 }
 
 // checkVersion reports a running pull of another version. The other checks report one that is stopped or stuck.
@@ -105,8 +108,8 @@ func (d Check) checkVersion(ctx context.Context, computer home.Computer) []docto
 }
 
 // withSearchPath adds the folders of the settings to the PATH in a status, which is the one that pull has inherited.
-func withSearchPath(file settings.Settings, read func() (*doctor.PullStatus, error)) func() (*doctor.PullStatus, error) {
-	return func() (*doctor.PullStatus, error) {
+func withSearchPath(file settings.Settings, read func() (*homedoctor.PullStatus, error)) func() (*homedoctor.PullStatus, error) {
+	return func() (*homedoctor.PullStatus, error) {
 		s, err := read()
 		if s != nil {
 			s.SearchPath = file.SearchPath(cmp.Or(s.SearchPath, file.InheritedPath()))
@@ -116,9 +119,9 @@ func withSearchPath(file settings.Settings, read func() (*doctor.PullStatus, err
 }
 
 // toCheck returns a computer as package doctor wants it, except for its settings file, its pairing, its status and its log.
-func toCheck(f home.Flags, computer home.Computer, target string) doctor.HomeComputer {
-	files := doctor.HomeFiles{Key: computer.KeyFile, Hooks: computer.Hooks, Status: filepath.Join(computer.State, settings.StatusName)}
-	return doctor.HomeComputer{
+func toCheck(f home.Flags, computer home.Computer, target string) homedoctor.Computer {
+	files := homedoctor.Files{Key: computer.KeyFile, Hooks: computer.Hooks, Status: filepath.Join(computer.State, settings.StatusName)}
+	return homedoctor.Computer{
 		Key:          computer.Key,
 		Relay:        computer.Relay,
 		Hooks:        func() ([]pull.Hook, error) { return hookfile.Read(computer.Hooks) },
@@ -162,7 +165,7 @@ func (d Check) relayIsUnset(besideRelay bool) doctor.Finding {
 }
 
 // useLog calls use with the log, unless pull has never run.
-func useLog(ctx context.Context, h home.Computer, use func(doctor.Deliveries) error) error {
+func useLog(ctx context.Context, h home.Computer, use func(homedoctor.Deliveries) error) error {
 	if !paths.Exists(filepath.Join(h.State, settings.JournalName)) {
 		return nil
 	}
@@ -175,7 +178,7 @@ func useLog(ctx context.Context, h home.Computer, use func(doctor.Deliveries) er
 }
 
 // eachFailed calls each for the deliveries in the log that were refused or set aside, or are failing now.
-func eachFailed(ctx context.Context, log doctor.Deliveries, each func(journal.Entry)) error {
+func eachFailed(ctx context.Context, log homedoctor.Deliveries, each func(journal.Entry)) error {
 	return deliverylog.Each(log.List(ctx, history.Selection{Failed: true, Owed: true}), func(e journal.Entry) error { each(e); return nil })
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home/deliverylog"
 	"github.com/holdmail/holdmail/appliance/internal/home/hookfile"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
-	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/homedoctor"
 	"github.com/holdmail/holdmail/appliance/webhook/pairing"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
@@ -39,7 +39,7 @@ func TestDoctorEndsBesideAStuckPull(t *testing.T) {
 	deliverylog.AnswerTimeout = 50 * time.Millisecond
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	err = useLog(ctx, computer, func(log doctor.Deliveries) error { return eachFailed(ctx, log, func(journal.Entry) {}) })
+	err = useLog(ctx, computer, func(log homedoctor.Deliveries) error { return eachFailed(ctx, log, func(journal.Entry) {}) })
 	if err == nil || !strings.Contains(err.Error(), "is stuck") {
 		t.Errorf("error %v, want one that says that pull is stuck", err)
 	}
@@ -61,7 +61,7 @@ func TestDoctorLeavesOutAFailureThatTheCorrectedTargetHasAccepted(t *testing.T) 
 	err = errors.Join(save("settled", 1, "http://127.0.0.1:1", journal.Refused), save("resent", 1, hook.To[0], journal.Accepted),
 		save("owed", 2, hook.To[0], journal.Refused), j.Close())
 	var got []journal.State
-	err = errors.Join(err, useLog(t.Context(), computer, func(log doctor.Deliveries) error {
+	err = errors.Join(err, useLog(t.Context(), computer, func(log homedoctor.Deliveries) error {
 		return eachFailed(t.Context(), log, func(e journal.Entry) { got = append(got, e.Targets[0].State) })
 	}))
 	if want := []journal.State{journal.Repeat, journal.Refused}; err != nil || !slices.Equal(got, want) {

@@ -21,8 +21,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home/deliverylog"
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
-	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/homedoctor"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/storage/durable"
@@ -44,7 +44,7 @@ const (
 
 // statusFile is the content of the file with the status.
 type statusFile struct {
-	doctor.PullStatus
+	homedoctor.PullStatus
 	// Replay marks a pull that fetches nothing and ends by itself, until it ends.
 	Replay bool `json:"replay,omitempty"`
 }
@@ -82,8 +82,8 @@ type statusReport struct {
 	// ledgerMax, unless it is 0, takes the place of the journal's limit, which an offline pull does not have.
 	ledgerMax int64
 
-	mu       sync.Mutex        // guards the rest
-	latest   doctor.PullStatus // not reported yet while later is set
+	mu       sync.Mutex            // guards the rest
+	latest   homedoctor.PullStatus // not reported yet while later is set
 	isReplay bool
 	later    *time.Timer
 	reported time.Time
@@ -157,7 +157,7 @@ func (r *statusReport) ended() {
 }
 
 // status returns the latest status. It never fails.
-func (r *statusReport) status() (*doctor.PullStatus, error) {
+func (r *statusReport) status() (*homedoctor.PullStatus, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := r.latest

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/home"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
-	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/homedoctor"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 )
 
@@ -37,7 +37,7 @@ func pollAfter(r *statusReport, pause time.Duration) {
 	r.update(pull.Status{Updated: time.Now(), Polled: time.Now()})
 }
 
-func savedBy(t testing.TB, r *statusReport) doctor.PullStatus {
+func savedBy(t testing.TB, r *statusReport) homedoctor.PullStatus {
 	t.Helper()
 	synctest.Wait()
 	s, err := home.ReadStatus(r.path)

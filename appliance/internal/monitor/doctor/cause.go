@@ -19,78 +19,78 @@ import (
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
-// cause explains why a call to a relay has failed. why states only what the error proves, and do names every cause that
+// Cause explains why a call to a relay has failed. Why states only what the error proves, and Do names every cause that
 // fits it.
-type cause struct {
-	why, do       string
-	more          string // ends the advice if the failure is a problem
-	unconnected   bool   // there was no connection, which may be so from this machine only
-	ofCertificate bool   // the server has no certificate that this machine accepts
+type Cause struct {
+	Why, Do       string
+	More          string // ends the advice if the failure is a problem
+	Unconnected   bool   // there was no connection, which may be so from this machine only
+	OfCertificate bool   // the server has no certificate that this machine accepts
 }
 
-// route is what the caller knows about the way to a relay, in words for advice.
-type route struct {
-	kind        status.AddressKind // "" if it is not known
-	setting     string             // the setting that has the address
-	relay       string             // where requests must arrive
-	certificate string             // where the server's certificate is kept
-	acme        bool               // the relay orders its certificates itself
-	connect     string             // what to do if there is no connection
+// Route is what the caller knows about the way to a relay, in words for advice.
+type Route struct {
+	Kind        status.AddressKind // "" if it is not known
+	Setting     string             // the setting that has the address
+	Relay       string             // where requests must arrive
+	Certificate string             // where the server's certificate is kept
+	ACME        bool               // the relay orders its certificates itself
+	Connect     string             // what to do if there is no connection
 }
 
-// callAdvice says what to do about the error of a home computer's call to its relay. setting has the relay's address.
-func callAdvice(err error, setting string) string {
+// CallAdvice says what to do about the error of a home computer's call to its relay. setting has the relay's address.
+func CallAdvice(err error, setting string) string {
 	const there = "run holdmail doctor on the relay's machine"
-	r := route{setting: setting, relay: "the relay", certificate: "the certificate file of the server at that address", connect: "check " + setting}
-	c := r.explain(err)
-	if c.why == terminal.Line(err.Error()) {
-		return c.do + ", and " + there
+	r := Route{Setting: setting, Relay: "the relay", Certificate: "the certificate file of the server at that address", Connect: "check " + setting}
+	c := r.Explain(err)
+	if c.Why == terminal.Line(err.Error()) {
+		return c.Do + ", and " + there
 	}
-	return c.why + ": " + c.do + "; also " + there
+	return c.Why + ": " + c.Do + "; also " + there
 }
 
-// redirect says what to do if something other than the relay answers.
-func (r route) redirect() string {
-	return "make that address lead to " + r.relay + ", or correct " + r.setting
+// Redirect says what to do if something other than the relay answers.
+func (r Route) Redirect() string {
+	return "make that address lead to " + r.Relay + ", or correct " + r.Setting
 }
 
-// explain returns the cause of the error of a call to a relay.
-func (r route) explain(err error) cause {
+// Explain returns the cause of the error of a call to a relay.
+func (r Route) Explain(err error) Cause {
 	if answer, ok := errors.AsType[answerError](err); ok {
 		return r.explainAnswer(answer.Answer())
 	}
 	if refused, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		c := r.explainCertificate(refused)
-		c.ofCertificate = true
+		c.OfCertificate = true
 		return c
 	}
 	op, _ := errors.AsType[*net.OpError](err)
 	name, unknown := errors.AsType[*net.DNSError](err)
 	_, notTLS := errors.AsType[tls.RecordHeaderError](err)
 	switch {
-	case r.kind == status.Onion:
-		return cause{why: "the call through Tor has failed: " + terminal.Line(err.Error()), do: r.connect}
+	case r.Kind == status.Onion:
+		return Cause{Why: "the call through Tor has failed: " + terminal.Line(err.Error()), Do: r.Connect}
 	case op != nil && op.Op == "proxyconnect":
-		return cause{why: "this machine's outgoing proxy cannot be reached", do: "start that proxy, or correct the setting that names it", unconnected: true}
+		return Cause{Why: "this machine's outgoing proxy cannot be reached", Do: "start that proxy, or correct the setting that names it", Unconnected: true}
 	case unknown:
 		return r.explainName(name)
-	case isDialError(err):
-		return cause{why: whyUnconnected(op), do: r.connect, unconnected: r.kind != status.UnixSocket}
+	case IsDialError(err):
+		return Cause{Why: whyUnconnected(op), Do: r.Connect, Unconnected: r.Kind != status.UnixSocket}
 	case errors.Is(err, http.ErrSchemeMismatch), notTLS:
-		return cause{why: "that port does not speak HTTPS", do: "serve HTTPS there, or correct the port or the scheme (http://) in " + r.setting}
+		return Cause{Why: "that port does not speak HTTPS", Do: "serve HTTPS there, or correct the port or the scheme (http://) in " + r.Setting}
 	case op != nil && op.Op == "remote error":
-		return cause{why: "the server ends the TLS handshake (" + op.Err.Error() + ")", ofCertificate: true,
-			do: "see its log: it may have no certificate for that name, or demand one from clients"}
+		return Cause{Why: "the server ends the TLS handshake (" + op.Err.Error() + ")", OfCertificate: true,
+			Do: "see its log: it may have no certificate for that name, or demand one from clients"}
 	case isTimeout(err):
-		return cause{why: "there is no answer in time", do: "the server may hang, or packets are lost on the way: " + r.connect}
+		return Cause{Why: "there is no answer in time", Do: "the server may hang, or packets are lost on the way: " + r.Connect}
 	case errors.Is(err, io.EOF), outgoing.IsReset(err):
-		return cause{why: "the server closes the connection without an answer",
-			do: "it may not know that name, expect another protocol, or have nothing behind it: " + r.redirect()}
+		return Cause{Why: "the server closes the connection without an answer",
+			Do: "it may not know that name, expect another protocol, or have nothing behind it: " + r.Redirect()}
 	}
-	return cause{why: terminal.Line(err.Error()), do: r.connect}
+	return Cause{Why: terminal.Line(err.Error()), Do: r.Connect}
 }
 
-func isDialError(err error) bool {
+func IsDialError(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
 	return ok && op.Op == "dial"
 }
@@ -110,18 +110,18 @@ func whyUnconnected(err *net.OpError) string {
 	return "no connection can be made (" + terminal.Line(err.Err.Error()) + ")"
 }
 
-func (r route) explainName(err *net.DNSError) cause {
+func (r Route) explainName(err *net.DNSError) Cause {
 	name := terminal.Line(err.Name)
 	switch {
 	case !err.IsNotFound:
-		return cause{why: "looking up " + name + " has failed (" + terminal.Line(err.Err) + ")", unconnected: true,
-			do: "check this machine's network and name server, and the name in " + r.setting}
+		return Cause{Why: "looking up " + name + " has failed (" + terminal.Line(err.Err) + ")", Unconnected: true,
+			Do: "check this machine's network and name server, and the name in " + r.Setting}
 	case status.KindOf("//"+name) == status.Domain:
-		return cause{why: "this machine finds no address for " + name,
-			do: "create a DNS record that points the domain to the relay's public address, or correct " + r.setting}
+		return Cause{Why: "this machine finds no address for " + name,
+			Do: "create a DNS record that points the domain to the relay's public address, or correct " + r.Setting}
 	}
-	return cause{why: "this machine finds no address for " + name, unconnected: true,
-		do: "correct the name in " + r.setting + ", or use the relay's IP address there"}
+	return Cause{Why: "this machine finds no address for " + name, Unconnected: true,
+		Do: "correct the name in " + r.Setting + ", or use the relay's IP address there"}
 }
 
 // answerError is the error of a call that a server has answered.
@@ -131,8 +131,8 @@ type answerError interface {
 	Answer() (*http.Response, []byte)
 }
 
-// statusOf returns the HTTP status in an error, or 0.
-func statusOf(err error) int {
+// StatusOf returns the HTTP status in an error, or 0.
+func StatusOf(err error) int {
 	answer, ok := errors.AsType[answerError](err)
 	if !ok {
 		return 0
@@ -144,76 +144,76 @@ func statusOf(err error) int {
 const noLogin = "turn the login off for the relay's paths, because senders and wallets have no password for it"
 
 // explainAnswer explains an answer that is not the expected one.
-func (r route) explainAnswer(res *http.Response, body []byte) cause {
+func (r Route) explainAnswer(res *http.Response, body []byte) Cause {
 	code := res.StatusCode
 	said := fmt.Sprint("the server there has answered ", code)
 	switch {
 	case code == http.StatusUnauthorized:
-		return cause{why: said + ", and asks for a password", do: "if that is the proxy of the relay, " + noLogin + "; otherwise " + r.redirect()}
+		return Cause{Why: said + ", and asks for a password", Do: "if that is the proxy of the relay, " + noLogin + "; otherwise " + r.Redirect()}
 	case code == http.StatusProxyAuthRequired:
-		return cause{why: "a proxy has answered 407, and asks for a password",
-			do: "if this machine calls through a proxy, put its password into HTTP_PROXY; otherwise " + noLogin}
+		return Cause{Why: "a proxy has answered 407, and asks for a password",
+			Do: "if this machine calls through a proxy, put its password into HTTP_PROXY; otherwise " + noLogin}
 	case code == http.StatusForbidden:
-		return cause{why: said + ", and denies access", do: "look for a rule that demands a login or blocks this client, in the server or a service in front of it; otherwise " + r.redirect()}
+		return Cause{Why: said + ", and denies access", Do: "look for a rule that demands a login or blocks this client, in the server or a service in front of it; otherwise " + r.Redirect()}
 	case code/100 == 3:
 		return r.explainRedirect(res)
 	case code == http.StatusBadRequest && (bytes.Contains(body, []byte("HTTP request to an HTTPS server")) || bytes.Contains(body, []byte("sent to HTTPS port"))):
-		return cause{why: "that port speaks HTTPS", do: "begin " + r.setting + " with https://; if it does already, make the proxy call " + r.relay + " with HTTPS"}
+		return Cause{Why: "that port speaks HTTPS", Do: "begin " + r.Setting + " with https://; if it does already, make the proxy call " + r.Relay + " with HTTPS"}
 	case code == http.StatusNotFound:
-		return cause{why: said + ", and does not know the path", do: "it is another program, or a proxy that drops or changes the path: " + r.redirect()}
+		return Cause{Why: said + ", and does not know the path", Do: "it is another program, or a proxy that drops or changes the path: " + r.Redirect()}
 	case code == http.StatusBadGateway:
-		return cause{why: said + ", as a proxy does that gets no valid answer itself", do: "see its log, and check that it can pass requests on to " + r.relay}
+		return Cause{Why: said + ", as a proxy does that gets no valid answer itself", Do: "see its log, and check that it can pass requests on to " + r.Relay}
 	case code == http.StatusGatewayTimeout:
-		return cause{why: said + ", as a proxy does that waits in vain", do: "see its log, and check that it can pass requests on to " + r.relay + ", and that no firewall drops them"}
+		return Cause{Why: said + ", as a proxy does that waits in vain", Do: "see its log, and check that it can pass requests on to " + r.Relay + ", and that no firewall drops them"}
 	case code == http.StatusOK:
-		return cause{why: "the answer does not come from a relay", do: "it may be the page of another program, or a login page: " + r.redirect()}
+		return Cause{Why: "the answer does not come from a relay", Do: "it may be the page of another program, or a login page: " + r.Redirect()}
 	}
-	return cause{why: said, do: "see the log of that server, and check that it passes requests on to " + r.relay}
+	return Cause{Why: said, Do: "see the log of that server, and check that it passes requests on to " + r.Relay}
 }
 
-func (r route) explainRedirect(res *http.Response) cause {
+func (r Route) explainRedirect(res *http.Response) Cause {
 	to, err := res.Location()
 	if err != nil {
-		return cause{why: fmt.Sprint("the server there has answered ", res.StatusCode), do: r.redirect()}
+		return Cause{Why: fmt.Sprint("the server there has answered ", res.StatusCode), Do: r.Redirect()}
 	}
 	// The query of a login page may have a token.
 	why := "the server there redirects to " + terminal.Line(to.Scheme+"://"+to.Host+to.EscapedPath())
 	switch from := res.Request.URL; {
 	case to.Path != from.Path:
-		return cause{why: why, do: "if that is a login page, " + noLogin + "; otherwise " + r.redirect()}
+		return Cause{Why: why, Do: "if that is a login page, " + noLogin + "; otherwise " + r.Redirect()}
 	case from.Scheme == "http" && to.Scheme == "https" && to.Hostname() == from.Hostname():
-		return cause{why: why, do: "begin " + r.setting + " with https://"}
+		return Cause{Why: why, Do: "begin " + r.Setting + " with https://"}
 	}
-	return cause{why: why, do: "not every client follows a redirect: " + r.redirect()}
+	return Cause{Why: why, Do: "not every client follows a redirect: " + r.Redirect()}
 }
 
 // explainCertificate explains why this machine does not accept the certificates that a server has sent.
-func (r route) explainCertificate(err *tls.CertificateVerificationError) cause {
+func (r Route) explainCertificate(err *tls.CertificateVerificationError) Cause {
 	sent := err.UnverifiedCertificates
 	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired && len(sent) > 0 {
 		return r.explainDates(invalid.Cert, sent[0])
 	}
 	if other, ok := errors.AsType[x509.HostnameError](err); ok {
-		return cause{
-			why: "the certificate there is for " + namesOf(other.Certificate) + ", not for " + terminal.Line(other.Host),
-			do:  r.replace("a certificate for that name") + "; if another server answers there, " + r.redirect(),
+		return Cause{
+			Why: "the certificate there is for " + namesOf(other.Certificate) + ", not for " + terminal.Line(other.Host),
+			Do:  r.replace("a certificate for that name") + "; if another server answers there, " + r.Redirect(),
 		}
 	}
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok && len(sent) > 0 {
 		return r.explainAuthority(sent)
 	}
-	return cause{why: terminal.Line(err.Error()), do: r.replace("a certificate that clients accept")}
+	return Cause{Why: terminal.Line(err.Error()), Do: r.replace("a certificate that clients accept")}
 }
 
 // replace says how the server gets another certificate.
-func (r route) replace(wanted string) string {
-	if r.acme {
+func (r Route) replace(wanted string) string {
+	if r.ACME {
 		return "check that HOLDMAIL_ACME_DOMAIN has that name, and that no proxy answers with a certificate of its own"
 	}
-	return "put " + wanted + " into " + r.certificate
+	return "put " + wanted + " into " + r.Certificate
 }
 
-func (r route) explainDates(c, leaf *x509.Certificate) cause {
+func (r Route) explainDates(c, leaf *x509.Certificate) Cause {
 	which := "the certificate there"
 	if !c.Equal(leaf) {
 		which = "a certificate in the chain there"
@@ -221,32 +221,32 @@ func (r route) explainDates(c, leaf *x509.Certificate) cause {
 	now := time.Now()
 	clock := "check this machine's clock, which says " + now.Format(time.DateOnly)
 	if now.Before(c.NotBefore) {
-		return cause{why: which + " is not valid before " + c.NotBefore.Format(minute), do: clock + ", and the clock of the machine that created the certificate"}
+		return Cause{Why: which + " is not valid before " + c.NotBefore.Format(Minute), Do: clock + ", and the clock of the machine that created the certificate"}
 	}
-	return cause{why: which + " expired on " + c.NotAfter.Format(time.DateOnly), do: r.replace("a renewed certificate") + ", or " + clock}
+	return Cause{Why: which + " expired on " + c.NotAfter.Format(time.DateOnly), Do: r.replace("a renewed certificate") + ", or " + clock}
 }
 
 // explainAuthority explains certificates that lead to no authority that this machine trusts.
-func (r route) explainAuthority(sent []*x509.Certificate) cause {
+func (r Route) explainAuthority(sent []*x509.Certificate) Cause {
 	const own = "if the authority is your own, name it in " + trustedCertificates + " here and for all clients"
 	top := topOf(sent)
 	issuer := fmt.Sprintf("%+.64q", top.Issuer.String())
-	complete := "put the full chain, with the intermediate certificates, into " + r.certificate + " (fullchain.pem, not cert.pem)"
+	complete := "put the full chain, with the intermediate certificates, into " + r.Certificate + " (fullchain.pem, not cert.pem)"
 	switch {
 	case top == sent[0] && isSelfSigned(top):
-		return cause{why: "the certificate there is self-signed, and this machine does not trust it",
-			do: r.replace("a certificate of a public authority") + ", or name this one in " + trustedCertificates + " here and for all clients"}
-	case r.acme:
-		return cause{why: "this machine does not trust the issuer of the certificate there, " + issuer,
-			do: "check that HOLDMAIL_ACME_DIRECTORY is not a test server, and that no proxy answers with a certificate of its own; " + own}
+		return Cause{Why: "the certificate there is self-signed, and this machine does not trust it",
+			Do: r.replace("a certificate of a public authority") + ", or name this one in " + trustedCertificates + " here and for all clients"}
+	case r.ACME:
+		return Cause{Why: "this machine does not trust the issuer of the certificate there, " + issuer,
+			Do: "check that HOLDMAIL_ACME_DIRECTORY is not a test server, and that no proxy answers with a certificate of its own; " + own}
 	case top == sent[0]:
-		return cause{why: "the certificate there comes without its chain, and this machine does not know its issuer, " + issuer, do: complete + "; " + own}
+		return Cause{Why: "the certificate there comes without its chain, and this machine does not know its issuer, " + issuer, Do: complete + "; " + own}
 	case isSelfSigned(top):
-		return cause{why: "this machine does not trust the authority of the certificate there, " + issuer,
-			do: r.replace("a certificate of a public authority") + "; " + own}
+		return Cause{Why: "this machine does not trust the authority of the certificate there, " + issuer,
+			Do: r.replace("a certificate of a public authority") + "; " + own}
 	}
-	return cause{why: "the chain of the certificate there ends at an issuer that this machine does not know, " + issuer,
-		do: "that is a test authority, or an intermediate is missing in " + r.certificate + ", or this machine's list of authorities is old; " + own}
+	return Cause{Why: "the chain of the certificate there ends at an issuer that this machine does not know, " + issuer,
+		Do: "that is a test authority, or an intermediate is missing in " + r.Certificate + ", or this machine's list of authorities is old; " + own}
 }
 
 // topOf follows the issuers from the first certificate, and returns the last one that was sent.

@@ -9,8 +9,6 @@ import (
 	"crypto/x509/pkix"
 	"fmt"
 	"net"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"strings"
 	"syscall"
@@ -18,7 +16,6 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/status"
-	"github.com/holdmail/holdmail/appliance/webhook/pull"
 )
 
 // issue returns a certificate that is valid for two days from start. It signs itself if issuer is nil.
@@ -78,41 +75,9 @@ func TestACauseIsStatedOnlyOnEvidence(t *testing.T) {
 		{"finds no address for a.example", "DNS record", "name server", false, &net.DNSError{Name: "a.example", IsNotFound: true}},
 		{"looking up a.example has failed", "name server", "DNS record", true, &net.DNSError{Name: "a.example", IsTimeout: true}},
 	} {
-		c := route{kind: status.Domain, connect: "connect"}.explain(fmt.Errorf("calling: %w", tt.err))
-		if !strings.Contains(c.why, tt.why) || !strings.Contains(c.do, tt.do) || strings.Contains(c.why+c.do, tt.never) || c.unconnected != tt.unconnected {
+		c := Route{Kind: status.Domain, Connect: "connect"}.Explain(fmt.Errorf("calling: %w", tt.err))
+		if !strings.Contains(c.Why, tt.why) || !strings.Contains(c.Do, tt.do) || strings.Contains(c.Why+c.Do, tt.never) || c.Unconnected != tt.unconnected {
 			t.Errorf("%v: got %+v\nwant %q and %q without %q, unconnected = %v", tt.err, c, tt.why, tt.do, tt.never, tt.unconnected)
-		}
-	}
-}
-
-func TestAnExpiredCertificateOfTheRelayIsOneProblem(t *testing.T) {
-	old := issue(t, "a.example", nil, -100*time.Hour)
-	s := status.Snapshot{Time: time.Now(), Endpoint: "https://a.example", Certificates: []status.Certificate{{Domain: "a.example", File: "c.pem", Expires: &old.NotAfter}}}
-	var f findings
-	f.certificates(s)
-	f.unreached(s, addressesOf(s)[0], verify(old, old))
-	if !f[0].Wrong() || f[1].Hint == "" {
-		t.Errorf("got %+v, want a problem and a hint", f)
-	}
-}
-
-func TestHomeTellsAProxyFromItsRelay(t *testing.T) {
-	for code, want := range map[int]string{401: "asks for a password", 302: "login page", 403: "denies access", 502: "pass requests on"} {
-		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("WWW-Authenticate", `Basic realm="home"`)
-			w.Header().Set("Location", "/login")
-			w.WriteHeader(code)
-			fmt.Fprint(w, strings.Repeat("<p>\n", 500))
-		}))
-		defer proxy.Close()
-		relay, err := pull.NewRelay(proxy.URL, "secret", "")
-		if err != nil {
-			t.Fatal(err)
-		}
-		var f findings
-		f.relay(t.Context(), HomeComputer{Relay: relay, Hooks: func() ([]pull.Hook, error) { return nil, nil }})
-		if !strings.Contains(f[0].Do, want) || strings.Contains(f[0].Text+f[0].Do, "setup code") {
-			t.Errorf("%d: got %+v, want %q", code, f[0], want)
 		}
 	}
 }

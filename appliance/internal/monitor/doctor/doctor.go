@@ -1,8 +1,8 @@
-// Package doctor finds out what is wrong with a relay or with a home computer, and says what to do.
+// Package doctor has what the checks of a relay and of a home computer share: findings, their dismissal, and the causes
+// of a failed call to a relay. The checks are in the packages relaydoctor and homedoctor.
 //
-// It has a list of checks for each. Their findings are in the order in which to act on them, because a
-// cause comes before what it causes. The package changes nothing, and does not know how the findings
-// are shown.
+// Findings are in the order in which to act on them, because a cause comes before what it causes. The package does not
+// know how they are shown.
 package doctor
 
 import (
@@ -37,8 +37,10 @@ type Finding struct {
 	// Optional means that the check cannot work on every machine. It can be dismissed.
 	Optional bool `json:"optional,omitempty"`
 
-	unsure bool               // a Watch neither posts the problem nor takes it for ended
-	unread problemkind.Source // a Watch takes no problem of this source for ended
+	// Unsure means that alerts neither post the problem nor take it for ended.
+	Unsure bool `json:"-"`
+	// Unread is a source of which alerts take no problem for ended.
+	Unread problemkind.Source `json:"-"`
 }
 
 // Wrong reports whether there is something to do.
@@ -59,67 +61,72 @@ func InFile(path string, all []Finding) []Finding {
 	return all
 }
 
-// findings is a list that checks add to.
-type findings []Finding
+// Findings is a list that checks add to.
+type Findings []Finding
 
-func (f *findings) ok(format string, values ...any) {
+// OK adds the success of a check.
+func (f *Findings) OK(format string, values ...any) {
 	*f = append(*f, Finding{Text: fmt.Sprintf(format, values...)})
 }
 
-// passed adds the success of a check that can be dismissed. subject may be "".
-func (f *findings) passed(kind problemkind.Kind, subject, format string, values ...any) {
+// Passed adds the success of a check that can be dismissed. subject may be "".
+func (f *Findings) Passed(kind problemkind.Kind, subject, format string, values ...any) {
 	*f = append(*f, Finding{Text: fmt.Sprintf(format, values...), Kind: string(kind), Subject: subject})
 }
 
-// hint adds advice that changes no exit code and raises no alert. The result is valid until the next finding is added.
-func (f *findings) hint(advice, format string, values ...any) *Finding {
+// Hint adds advice that changes no exit code and raises no alert. The result is valid until the next finding is added.
+func (f *Findings) Hint(advice, format string, values ...any) *Finding {
 	*f = append(*f, Finding{Text: fmt.Sprintf(format, values...), Hint: advice})
 	return &(*f)[len(*f)-1]
 }
 
-// wrong adds a problem. The result is valid until the next finding is added.
-func (f *findings) wrong(kind problemkind.Kind, do, format string, values ...any) *Finding {
+// Wrong adds a problem. The result is valid until the next finding is added.
+func (f *Findings) Wrong(kind problemkind.Kind, do, format string, values ...any) *Finding {
 	text := fmt.Sprintf(format, values...)
 	*f = append(*f, Finding{Text: text, Do: do + container.AboutLoopback(text)})
-	return (*f)[len(*f)-1].of(kind)
+	return (*f)[len(*f)-1].Of(kind)
 }
 
-func (f *Finding) of(kind problemkind.Kind) *Finding {
+// Of says which kind of problem a finding is about.
+func (f *Finding) Of(kind problemkind.Kind) *Finding {
 	f.Kind = string(kind)
 	f.Key = kind.Key()
 	return f
 }
 
-// about tells a problem from others of its kind, such as those of other addresses or hooks. The subject is a part of
+// About tells a problem from others of its kind, such as those of other addresses or hooks. The subject is a part of
 // stored keys, so its words never change.
-func (f *Finding) about(subject string) *Finding {
+func (f *Finding) About(subject string) *Finding {
 	f.Subject = subject
 	f.Key = problemkind.Kind(f.Kind).KeyAbout(subject)
 	return f
 }
 
-// adding gives a problem further advice. advice may be "".
-func (f *Finding) adding(advice string) *Finding {
+// Adding gives a problem further advice. advice may be "".
+func (f *Finding) Adding(advice string) *Finding {
 	if advice != "" {
 		f.Do += "; " + advice
 	}
 	return f
 }
 
-// counting makes alerts post a problem again when n has risen.
-func (f *Finding) counting(n int64) *Finding {
+// Counting makes alerts post a problem again when n has risen.
+func (f *Finding) Counting(n int64) *Finding {
 	f.Count = n
 	return f
 }
 
-// lastAt marks a problem as one of past events.
-func (f *Finding) lastAt(t time.Time) *Finding {
+// LastAt marks a problem as one of past events.
+func (f *Finding) LastAt(t time.Time) *Finding {
 	f.Last = t
 	return f
 }
 
-// isNearlyFull reports whether used is at least four fifths of max. A max of 0 means unlimited.
-func isNearlyFull(used, max int64) bool { return max > 0 && float64(used) >= 0.8*float64(max) }
+// Minute is the format of a time of day in a finding.
+const Minute = "2006-01-02 15:04 MST"
+
+// IsNearlyFull reports whether used is at least four fifths of max. A max of 0 means unlimited.
+func IsNearlyFull(used, max int64) bool { return max > 0 && float64(used) >= 0.8*float64(max) }
 
 // Dismissed has the keys of the problems that the operator has dismissed, each with its Last at that time.
 type Dismissed map[string]time.Time

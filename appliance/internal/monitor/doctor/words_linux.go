@@ -1,8 +1,3 @@
 package doctor
 
-const (
-	trustedCertificates = "SSL_CERT_FILE"
-	trustAtHome         = "save it or its authority as a PEM file, set SSL_CERT_FILE to that file in %s"
-	sameFolder          = "the same user and with the same XDG_CONFIG_HOME" // both decide which settings file is found
-	noRouteAdvice       = ""
-)
+const trustedCertificates = "SSL_CERT_FILE"

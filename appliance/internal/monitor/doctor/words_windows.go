@@ -1,8 +1,3 @@
 package doctor
 
-const (
-	trustedCertificates = "the trusted root certificates of Windows"
-	trustAtHome         = "add it to the trusted root certificates of Windows (SSL_CERT_FILE in %s has no effect there)"
-	sameFolder          = "the same user"
-	noRouteAdvice       = ""
-)
+const trustedCertificates = "the trusted root certificates of Windows"

@@ -135,7 +135,7 @@ var (
 	HookRefused = declare(Row{Name: "hook-refused", Key: "a16c113524236dee", Source: Relay, Alert: Loss})
 )
 
-// The problems of other programs that use doctor.Watch.
+// The problems of other programs that use homedoctor.Watch.
 var (
 	OtherCondition = declare(Row{Name: "condition", Key: "596d40a4ed24c02a", Source: Machine, Alert: Condition})
 	OtherEvent     = declare(Row{Name: "event", Key: "b8e1f80bd70ae078", Source: Machine, Alert: Event})

@@ -97,9 +97,9 @@ func TestEachKindHasARowAndACheck(t *testing.T) {
 	}
 	used := map[string]bool{"OtherCondition": true, "OtherEvent": true} // Other programs have the checks for these.
 	use := regexp.MustCompile(`problemkind\.(\w+)`)
-	withoutRow := regexp.MustCompile(`\w+ +(problemkind\.)?Kind += "[^"]+"|(\bKind|\.wrong|\.of|\.passed)\("[^"]+"`)
+	withoutRow := regexp.MustCompile(`\w+ +(problemkind\.)?Kind += "[^"]+"|(\bKind|\.Wrong|\.Of|\.Passed)\("[^"]+"`)
 	for path, text := range all {
-		if !strings.Contains(text, `/internal/watch/problemkind"`) && !strings.Contains(path, "/internal/watch/problemkind/") && !strings.Contains(path, "/doctor/") {
+		if !strings.Contains(text, `/internal/monitor/problemkind"`) && !strings.Contains(path, "/internal/monitor/problemkind/") && !strings.Contains(path, "doctor/") {
 			continue
 		}
 		for _, found := range withoutRow.FindAllString(text, -1) {
@@ -111,7 +111,7 @@ func TestEachKindHasARowAndACheck(t *testing.T) {
 	}
 	for _, found := range declared {
 		if !used[found[1]] {
-			t.Errorf("problemkind.%s has no check: report it in package doctor with f.wrong", found[1])
+			t.Errorf("problemkind.%s has no check: report it in relaydoctor or homedoctor with f.Wrong", found[1])
 		}
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/relaydoctor"
 	"github.com/holdmail/holdmail/appliance/internal/operator/localpull"
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
@@ -121,7 +122,7 @@ func (h host) CheckEndpoint(ctx context.Context, s state) doctor.Finding {
 	}
 	relay.Endpoint, relay.Webhooks = s.Endpoint(), nil
 	relay.Addresses = slices.DeleteFunc(slices.Clone(relay.Addresses), func(a status.Address) bool { return a.Kind != status.UnixSocket })
-	return doctor.Address(ctx, relay)[0]
+	return relaydoctor.Address(ctx, relay)[0]
 }
 
 // Line quotes the words for a shell.

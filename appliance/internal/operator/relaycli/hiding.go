@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/relaydoctor"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/status"
 )
@@ -15,7 +16,7 @@ func ClosedWay(t *status.Tor, dismissed doctor.Dismissed) string {
 	if t == nil || t.ClosedWay == "" {
 		return ""
 	}
-	for _, f := range doctor.Relay(status.Snapshot{Tor: t, Dismissed: dismissed}) {
+	for _, f := range relaydoctor.Check(status.Snapshot{Tor: t, Dismissed: dismissed}) {
 		if f.Wrong() && f.Subject == t.ClosedWay {
 			return f.Text + "; " + f.Do
 		}

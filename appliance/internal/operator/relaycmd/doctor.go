@@ -26,6 +26,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home/upgrade"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/relaydoctor"
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
 	"github.com/holdmail/holdmail/appliance/internal/operator/torcmd"
@@ -78,7 +79,7 @@ func (d Doctor) relay(ctx context.Context) (relayReport, error) {
 		return relayReport{}, cli.AsRoot(invalid)
 	}
 	c := loaded.Config
-	stopped := doctor.StoppedRelay{
+	stopped := relaydoctor.StoppedRelay{
 		File:         relay.File,
 		Invalid:      invalid,
 		Address:      net.JoinHostPort(c.BindAddress, strconv.Itoa(int(c.Port))),
@@ -97,7 +98,7 @@ func (d Doctor) relay(ctx context.Context) (relayReport, error) {
 		stopped.Failure = ""
 	}
 	names := readNames(relay, control.Settings{})
-	return relayReport{found: slices.Concat(fileProblems(loaded), database, doctor.InFile(relay.File, doctor.Stopped(stopped)), names.Hints, atBoot(relay))}, nil
+	return relayReport{found: slices.Concat(fileProblems(loaded), database, doctor.InFile(relay.File, relaydoctor.Stopped(stopped)), names.Hints, atBoot(relay))}, nil
 }
 
 const (
@@ -178,9 +179,9 @@ func backupRisks(s status.Snapshot) []durable.Risk {
 // checkRunning repeats the relay's own checks, calls its addresses, and adds the owners' DIDs. The result includes the
 // dismissed findings.
 func checkRunning(ctx context.Context, s status.Snapshot) []doctor.Finding {
-	shown := doctor.Relay(s)
+	shown := relaydoctor.Check(s)
 	s.Dismissed = nil
-	found := doctor.Relay(s)
+	found := relaydoctor.Check(s)
 	for _, f := range shown { // a dismissed problem may have hidden these
 		if f.Wrong() && !slices.Contains(found, f) {
 			found = append(found, f)
@@ -193,7 +194,7 @@ func checkRunning(ctx context.Context, s status.Snapshot) []doctor.Finding {
 		}
 	}
 	checked := doctor.Finding{Text: "these checks are from " + s.Time.Local().Format("2006-01-02 15:04 MST")}
-	return slices.Concat(found, doctor.Address(ctx, s), []doctor.Finding{checked})
+	return slices.Concat(found, relaydoctor.Address(ctx, s), []doctor.Finding{checked})
 }
 
 // withTor adds to the findings of the relay at a socket what only the Tor of this machine knows. If a disk hangs, it

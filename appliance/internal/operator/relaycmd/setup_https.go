@@ -22,6 +22,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/relaydoctor"
 	"github.com/holdmail/holdmail/appliance/internal/operator/localpull"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
@@ -185,7 +186,7 @@ func (n names) test(ctx context.Context, relay installed.Relay, c config.Config,
 		return err
 	}
 	n.warnOfKept(s)
-	for _, f := range doctor.Address(ctx, s) {
+	for _, f := range relaydoctor.Address(ctx, s) {
 		if advice := f.Do + f.Hint; advice != "" {
 			cli.Warn("%s; %s", f.Text, advice)
 		} else {
@@ -334,12 +335,12 @@ func mayWork(ctx context.Context, relay installed.Relay, endpoint string) bool {
 		return true
 	}
 	s.Endpoint, s.Addresses, s.Dismissed, s.Webhooks = endpoint, nil, nil, nil
-	return !slices.ContainsFunc(doctor.Address(ctx, s), doctor.Finding.Wrong)
+	return !slices.ContainsFunc(relaydoctor.Address(ctx, s), doctor.Finding.Wrong)
 }
 
 // warnOfKept reports the kept names that have no good certificate.
 func (n names) warnOfKept(s status.Snapshot) {
-	for _, f := range doctor.Relay(s) {
+	for _, f := range relaydoctor.Check(s) {
 		if f.Wrong() && slices.Contains(n.kept, f.Subject) {
 			cli.Warn("%s; %s", f.Text, f.Do)
 		}

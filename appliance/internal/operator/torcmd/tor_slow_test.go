@@ -20,6 +20,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/relaydoctor"
 	"github.com/holdmail/holdmail/appliance/internal/operator/localtor"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
@@ -458,7 +459,7 @@ func TestDoctorSaysWhatTorHasConfirmed(t *testing.T) {
 			if tt.key != "" {
 				m.fakeKey("keys", tt.key)
 			}
-			relay := doctor.Relay(status.Snapshot{Tor: &status.Tor{Name: givenOut, HidesIP: true}, UnsavedOnion: givenOut})
+			relay := relaydoctor.Check(status.Snapshot{Tor: &status.Tor{Name: givenOut, HidesIP: true}, UnsavedOnion: givenOut})
 			site := m.site()
 			site.meansToHide = true
 			found, wrong := site.complete(slices.Clone(relay)), ""

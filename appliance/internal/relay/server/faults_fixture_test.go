@@ -31,6 +31,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/relaydoctor"
 	"github.com/holdmail/holdmail/appliance/internal/network/resolve"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/services"
 	"github.com/holdmail/holdmail/appliance/internal/relay/owners"
@@ -148,7 +149,7 @@ func (r *watchedRelay) status() status.Snapshot {
 func (r *watchedRelay) doctor() []doctor.Finding {
 	r.t.Helper()
 	s := r.status()
-	return slices.DeleteFunc(append(doctor.Relay(s), doctor.Address(r.t.Context(), s)...), func(f doctor.Finding) bool { return !f.Wrong() })
+	return slices.DeleteFunc(append(relaydoctor.Check(s), relaydoctor.Address(r.t.Context(), s)...), func(f doctor.Finding) bool { return !f.Wrong() })
 }
 
 // dismiss does what holdmail doctor --dismiss does.

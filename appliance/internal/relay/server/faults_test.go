@@ -21,6 +21,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/relaydoctor"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/internal/relay/report/metrics"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -179,7 +180,7 @@ func (r *watchedRelay) wantNoSecret(text string) {
 func (r *watchedRelay) waitForProblem(want bool) {
 	r.t.Helper()
 	waitUntil(r.t, "the figures show the result", func() bool {
-		return slices.ContainsFunc(doctor.Relay(r.status()), doctor.Finding.Wrong) == want
+		return slices.ContainsFunc(relaydoctor.Check(r.status()), doctor.Finding.Wrong) == want
 	})
 }
 

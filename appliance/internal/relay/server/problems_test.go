@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/problemkind"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/relaydoctor"
 	"github.com/holdmail/holdmail/appliance/internal/relay/report/problems"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage/durable"
@@ -82,7 +83,7 @@ func cached(h http.Handler) http.Handler {
 // atProxy returns the verdicts on the endpoint and on the hooks.
 func (p *proxied) atProxy(t *testing.T) string {
 	var words []string
-	for _, f := range doctor.Address(t.Context(), p.snapshot(t.Context())) {
+	for _, f := range relaydoctor.Address(t.Context(), p.snapshot(t.Context())) {
 		switch {
 		case !strings.Contains(f.Text, p.config.PublicURL+"/"):
 		case f.Wrong():

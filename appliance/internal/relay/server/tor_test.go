@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/problemkind"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/relaydoctor"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server/addresses"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -55,7 +56,7 @@ func TestWhetherARelayHidesItsIPAddress(t *testing.T) {
 		if tt.clients != (torDelay(c) > 0) {
 			t.Errorf("%s: lookups get %v more", tt.settings, torDelay(c))
 		}
-		lines := slices.DeleteFunc(doctor.Relay(status.Snapshot{Tor: torStatus(t.Context(), c, addresses.Of(c, addresses.Machine{}))}), func(f doctor.Finding) bool {
+		lines := slices.DeleteFunc(relaydoctor.Check(status.Snapshot{Tor: torStatus(t.Context(), c, addresses.Of(c, addresses.Machine{}))}), func(f doctor.Finding) bool {
 			return !strings.Contains(f.Text, "its IP address")
 		})
 		switch {
@@ -97,7 +98,7 @@ func TestAClosedWayIsPostedWithoutItsDomainAndCanBeDismissed(t *testing.T) {
 		t.Errorf("TorOf = %+v, and the relay says %+v", got, *s.Tor)
 	}
 
-	if err := a.dismissals.Replace(doctor.Dismiss(doctor.Relay(s))); err != nil {
+	if err := a.dismissals.Replace(doctor.Dismiss(relaydoctor.Check(s))); err != nil {
 		t.Fatal(err)
 	}
 	if err := a.dismiss(nil); err != nil { // an older doctor does this, because it does not know the check

@@ -68,6 +68,10 @@ const (
 	engines  = "storage/bolt storage/redis/..."
 	assembly = "~/relay/server/... ~/relay/engine ~/relay/listen/httpsconfig" // builds the relay from its settings
 	apis     = "~/relay/api/... ~/relay/listen/... ~/relay/report/..."
+
+	// relayMonitor has the packages of the room monitor that the relay is built with.
+	relayMonitor = "~/monitor/alert ~/monitor/backupstate ~/monitor/control ~/monitor/dismissals " +
+		"~/monitor/doctor ~/monitor/notify ~/monitor/problemkind ~/monitor/push ~/monitor/relaydoctor"
 )
 
 var bans = []ban{{
@@ -90,6 +94,10 @@ var bans = []ban{{
 	from:    "~/relay/...",
 	imports: "appliance/webhook/pull/... appliance/webhook/pairing ~/hooks/keyfile ~/monitor/...",
 	except:  assembly + " " + apis,
+}, {
+	rule:    "the relay and its doctor know neither pull nor its journal",
+	from:    "appliance ~/relay/... " + relayMonitor,
+	imports: "appliance/webhook/pull/... ~/monitor/homedoctor ~/monitor/history",
 }, {
 	rule:    "an API never sees a transaction",
 	from:    apis,
@@ -307,6 +315,9 @@ func TestWrongImportsAreRefused(t *testing.T) {
 		{"storage net/http", "HTTP and its statuses"},
 		{"ratelimit net/http", "HTTP and its statuses"},
 		{"~/relay/hookqueue appliance/webhook/pull", "neither the home computer"},
+		{"~/relay/report/problems ~/monitor/relaydoctor appliance/webhook/pull/journal", "neither pull nor its journal"},
+		{"~/monitor/relaydoctor ~/monitor/doctor ~/monitor/history", "neither pull nor its journal"},
+		{"~/relay/server ~/monitor/homedoctor", "neither pull nor its journal"},
 		{"~/relay/api/didcomm storage/table", "never sees a transaction"},
 		{"~/relay/api/hooks storage/bolt/boltfile", "never sees a transaction"},
 		{"appliance/config appliance/webhook/pull", "only the setup code"},

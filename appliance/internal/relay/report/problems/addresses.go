@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/problemkind"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/relaydoctor"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -55,7 +56,7 @@ func (c *Collector) call(ctx context.Context, s status.Snapshot) {
 	defer c.calling.Unlock()
 	s.Dismissed = nil
 	last := c.called.Load()
-	next := &calls{at: s.Time, findings: doctor.Address(ctx, s), failing: map[string]time.Time{}}
+	next := &calls{at: s.Time, findings: relaydoctor.Address(ctx, s), failing: map[string]time.Time{}}
 	if ctx.Err() != nil {
 		return
 	}

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/monitor/alert"
-	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/problemkind"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/relaydoctor"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -37,7 +37,7 @@ func (c *Collector) Check(ctx context.Context, now time.Time, afresh bool) alert
 		return alert.Result{Partial: true}
 	}
 	s.Time = now
-	c.endDismissals(doctor.Relay(s))
+	c.endDismissals(relaydoctor.Check(s))
 	called := c.called.Load()
 	failing, unnotified := c.Notified()
 	r := alert.Result{Untested: append(untested(s, called), unnotified...), Unread: unread(s)}

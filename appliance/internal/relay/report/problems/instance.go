@@ -22,7 +22,7 @@ const (
 	maxEcho = 64 // bytes of the parameter check that an answer repeats
 )
 
-// Instance is one run of a relay, as the end of the calls that doctor.Address makes.
+// Instance is one run of a relay, as the end of the calls that relaydoctor.Address makes.
 //
 // Such a call carries the name of the instance, which only the operator's socket tells. It is answered before any budget
 // and any count. A name can reach a stranger, by a wrong address or a proxy's log, so a request with a name never gets to

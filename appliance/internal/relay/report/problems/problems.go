@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/monitor/dismissals"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/relaydoctor"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -64,7 +65,7 @@ func Of(s status.Snapshot) []status.Problem {
 	if s.Problems != nil {
 		return s.Problems
 	}
-	return list(wrong(doctor.Relay(s), s.Time))
+	return list(wrong(relaydoctor.Check(s), s.Time))
 }
 
 // found is a problem with its key.
@@ -76,7 +77,7 @@ type found struct {
 // findings returns what is wrong, without what is dismissed.
 func findings(s status.Snapshot, called *calls) []found {
 	addresses := doctor.Dismissed(s.Dismissed).Apply(called.findings)
-	return slices.Concat(wrong(doctor.Relay(s), s.Time), wrong(addresses, called.at))
+	return slices.Concat(wrong(relaydoctor.Check(s), s.Time), wrong(addresses, called.at))
 }
 
 func wrong(all []doctor.Finding, checked time.Time) (problems []found) {

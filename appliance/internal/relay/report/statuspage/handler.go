@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/relaydoctor"
 	"github.com/holdmail/holdmail/appliance/internal/relay/report/problems"
 	"github.com/holdmail/holdmail/appliance/status"
 )
@@ -44,7 +45,7 @@ func (s *Server) handler() http.Handler {
 func (s *Server) sendState(w http.ResponseWriter, r *http.Request) {
 	snapshot := s.options.Status(r.Context())
 	snapshot.Problems = problems.Of(snapshot)
-	findings := slices.DeleteFunc(doctor.Relay(snapshot), doctor.Finding.Wrong)
+	findings := slices.DeleteFunc(relaydoctor.Check(snapshot), doctor.Finding.Wrong)
 	for _, p := range snapshot.Problems {
 		findings = append(findings, doctor.Finding{Kind: p.Kind, Subject: p.Subject, Text: p.Text, Do: p.Remedy})
 	}
