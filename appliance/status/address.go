@@ -52,6 +52,12 @@ func KindOf(address string) AddressKind {
 // IsNear reports whether only the machine itself or its own network can reach an address of this kind.
 func (k AddressKind) IsNear() bool { return k == LocalNetwork || k == ThisMachine }
 
+// IsPlainOutside reports whether a URL is on the Internet, and has no TLS.
+func IsPlainOutside(address string) bool {
+	kind := KindOf(address)
+	return strings.HasPrefix(strings.ToLower(address), "http:") && (kind == Domain || kind == PublicIP)
+}
+
 // reach is who can send mail to an address. A greater value includes more people.
 type reach int
 

@@ -23,3 +23,26 @@ func TestTheAddressForSendersReachesTheMostPeople(t *testing.T) {
 		}
 	}
 }
+
+// An exit of Tor could pose as a node at such an address.
+func TestWhichAddressesArePlainAndOutside(t *testing.T) {
+	for address, want := range map[string]bool{
+		"http://node.example":           true,
+		"HTTP://Node.Example:4224/api":  true,
+		"http://8.8.8.8":                true,
+		"http://[2606:4700::1111]:4224": true,
+		"http://ann:word@node.example":  true,
+		"http://node.example/?a=b":      true,
+		"https://node.example":          false,
+		"http://localhost:4224":         false,
+		"http://192.168.1.2":            false,
+		"http://node.local":             false,
+		"http://node":                   false,
+		"http://mistyped.onion":         false,
+		"http://p4ok4vrjjwqgb5ygu6udij3x6fdpmhwmtdmicvmxd2aqaxff5xzyqoqd.onion.": false,
+	} {
+		if got := IsPlainOutside(address); got != want {
+			t.Errorf("IsPlainOutside(%q) = %t, want %t", address, got, want)
+		}
+	}
+}

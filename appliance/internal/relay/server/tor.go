@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
@@ -40,21 +39,15 @@ func wayTo(c config.Config, address string) outgoing.Rule {
 	switch kind := status.KindOf(address); {
 	case kind == status.Onion:
 		return outgoing.Rule{TorProxy: c.TorProxy, Always: true}
-	case kind.IsNear(), isPlainOutside(address):
+	case kind.IsNear(), status.IsPlainOutside(address):
 		return outgoing.Rule{}
 	}
 	return wayForClients(c)
 }
 
-// isPlainOutside reports whether a URL is on the Internet, and has no TLS.
-func isPlainOutside(address string) bool {
-	kind := status.KindOf(address)
-	return strings.HasPrefix(strings.ToLower(address), "http:") && (kind == status.Domain || kind == status.PublicIP)
-}
-
-// leavesInPlain is like isPlainOutside, and counts a domain that the hosts file puts on the local network as inside.
+// leavesInPlain is like status.IsPlainOutside, and counts a domain that the hosts file puts on the local network as inside.
 func leavesInPlain(address string) bool {
-	return isPlainOutside(address) && push.Rule{Rule: outgoing.Rule{OnlyTor: true}}.TakesTor(address)
+	return status.IsPlainOutside(address) && push.Rule{Rule: outgoing.Rule{OnlyTor: true}}.TakesTor(address)
 }
 
 // TorOf returns what the settings of a relay and its certificate files say about its use of Tor. It makes no call, so

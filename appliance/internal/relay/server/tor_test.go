@@ -1,13 +1,10 @@
 package server
 
 import (
-	"encoding/json"
-	"errors"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -121,20 +118,6 @@ func TestAStrangerAloneCausesNoProblemAtARelayThatHides(t *testing.T) {
 	}
 	if after := a.problems.Status(t.Context()).Problems; len(after) != len(before) || slices.ContainsFunc(after, isInternetRefused) {
 		t.Errorf("problems = %+v, want those of before: %+v", after, before)
-	}
-}
-
-// The relay and the wallet must agree on the nodes that an exit of Tor could pose as.
-func TestWhichAddressesArePlainAndOutside(t *testing.T) {
-	var table map[string]bool
-	text, err := os.ReadFile("testdata/plain_outside.json")
-	if err := errors.Join(err, json.Unmarshal(text, &table)); err != nil {
-		t.Fatal(err)
-	}
-	for address, want := range table {
-		if got := isPlainOutside(address); got != want {
-			t.Errorf("isPlainOutside(%q) = %t, want %t", address, got, want)
-		}
 	}
 }
 

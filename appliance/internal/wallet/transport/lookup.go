@@ -115,7 +115,7 @@ func (d Directory) askNode(ctx context.Context, n node, id did.ID) (did.Party, e
 }
 
 func (d Directory) ask(ctx context.Context, address string, id did.ID, answer *lookupAnswer) (did.Party, error) {
-	if rule := d.RuleFor(address); rule.OnlyTor && d.socks == "" && isPlainOutside(address) {
+	if rule := d.RuleFor(address); rule.OnlyTor && d.socks == "" && status.IsPlainOutside(address) {
 		const why = "since an exit of Tor could forge a key in plain http: use https"
 		if !rule.Torsocks {
 			d.Notify.Warn("%s is called without Tor and learns your IP address, %s", address, why)
@@ -142,13 +142,6 @@ func (d Directory) ask(ctx context.Context, address string, id did.ID, answer *l
 		err = fmt.Errorf("%w (%s)", err, rule.Advice())
 	}
 	return party, err
-}
-
-// isPlainOutside reports whether a URL is on the Internet, and has no TLS. The relay has the same function, and both
-// are tested against one table.
-func isPlainOutside(address string) bool {
-	kind := status.KindOf(address)
-	return strings.HasPrefix(strings.ToLower(address), "http:") && (kind == status.Domain || kind == status.PublicIP)
 }
 
 // Get implements resolve.Getter, under the rules of Foreign.

@@ -1,12 +1,10 @@
 package transport
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"testing"
 
@@ -80,19 +78,5 @@ func TestAFailedLookupSaysWhatToDo(t *testing.T) {
 func TestNoLetterWaitsForARelayWithoutANode(t *testing.T) {
 	if noNode := fmt.Errorf("%w: %w", resolve.ErrUnreachable, errors.ErrUnsupported); MayWorkLater(noNode) || !MayWorkLater(resolve.ErrUnreachable) {
 		t.Errorf("a later lookup may work without a node: %t, and after an outage: %t; want only the latter", MayWorkLater(noNode), MayWorkLater(resolve.ErrUnreachable))
-	}
-}
-
-// The relay and the wallet must agree on the nodes that an exit of Tor could pose as.
-func TestWhichAddressesArePlainAndOutside(t *testing.T) {
-	var table map[string]bool
-	text, err := os.ReadFile("../../relay/server/testdata/plain_outside.json")
-	if err := errors.Join(err, json.Unmarshal(text, &table)); err != nil {
-		t.Fatal(err)
-	}
-	for address, want := range table {
-		if got := isPlainOutside(address); got != want {
-			t.Errorf("isPlainOutside(%q) = %t, want %t", address, got, want)
-		}
 	}
 }
