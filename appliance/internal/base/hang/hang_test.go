@@ -1,7 +1,6 @@
 package hang
 
 import (
-	"os"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,11 +39,4 @@ func TestLatestKeepsTheResultBeforeWhileACallHangs(t *testing.T) {
 		synctest.Wait()
 		want(func() int { return 4 }, 4, true, 0)
 	})
-}
-
-func TestTheRelayWaitsForADiskAsLongAsDoctor(t *testing.T) {
-	want, err := os.ReadFile("../../../testdata/read_limit.txt")
-	if err != nil || ReadLimit.String()+"\n" != string(want) {
-		t.Errorf("the limit is %v, but doctor in package relaycmd has %q (%v)", ReadLimit, want, err)
-	}
 }

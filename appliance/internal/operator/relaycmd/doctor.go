@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/hang"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
@@ -101,25 +102,17 @@ func (d Doctor) relay(ctx context.Context) (relayReport, error) {
 	return relayReport{found: slices.Concat(fileProblems(loaded), database, doctor.InFile(relay.File, relaydoctor.Stopped(stopped)), names.Hints, atBoot(relay))}, nil
 }
 
-const (
-	// readLimit is how long a check may take that reads files. It is the relay's hang.ReadLimit, which the commands cannot
-	// import. Both are tested against one file.
-	readLimit = 15 * time.Second
-	// maxInspection is how long doctor may hold the database of a relay that is not running.
-	maxInspection = readLimit / 2
-)
+// maxInspection is how long doctor may hold the database of a relay that is not running.
+const maxInspection = hang.ReadLimit / 2
 
 // unlessStuck returns the result of a check that reads files. If their disk hangs, it returns a problem in stuck that names
 // what was to be checked. Nothing can end the check then, so it is left behind.
 func unlessStuck[T any](what string, check func() T) (found T, stuck []doctor.Finding) {
-	result := make(chan T, 1)
-	go func() { result <- check() }()
-	select {
-	case found = <-result:
-		return found, nil
-	case <-time.After(readLimit):
+	found, answered := new(hang.Latest[T]).Call(hang.ReadLimit, check)
+	if !answered {
 		return found, []doctor.Finding{{Text: what + " cannot be checked, because a disk does not answer", Do: "check that disk, and look for errors in the output of sudo dmesg"}}
 	}
+	return found, nil
 }
 
 // checkDatabase returns the verdict on the database of a relay that is not running, if there is one. No relay can start

@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -100,13 +99,6 @@ func TestDoctorNamesACheckThatHangsAndGoesOn(t *testing.T) {
 		}
 		time.Sleep(time.Hour) // the check ends
 	})
-}
-
-func TestDoctorWaitsForADiskAsLongAsTheRelay(t *testing.T) {
-	want, err := os.ReadFile("../../relay/server/testdata/read_limit.txt")
-	if err != nil || readLimit.String()+"\n" != string(want) {
-		t.Errorf("the limit is %v, but the relay has %q (%v)", readLimit, want, err)
-	}
 }
 
 func TestDoctorReportsMonthsInTheEnvironmentOfTheRelay(t *testing.T) {
