@@ -5,8 +5,6 @@ package deliverylog
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"iter"
@@ -21,6 +19,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home/hookfile"
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/hookhash"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
 	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -174,11 +173,4 @@ func (f Flags) Entries(ctx context.Context, numbers []uint64) (found []journal.E
 }
 
 // IsOf reports whether a delivery was sent to a hook. The name does not show that, because another hook may have had it.
-func IsOf(e journal.Entry, h pull.Hook) bool { return e.HookHash == HookHash(h.ID) }
-
-// HookHash returns the name under which the relay and the log know the id of a hook. It is hookhash.Text, which the
-// commands cannot import. Both are tested against one example.
-func HookHash(id string) string {
-	sum := sha256.Sum256([]byte(id))
-	return hex.EncodeToString(sum[:])
-}
+func IsOf(e journal.Entry, h pull.Hook) bool { return e.HookHash == hookhash.Text(h.ID) }

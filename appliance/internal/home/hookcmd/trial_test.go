@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/home/deliverylog"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/hookhash"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -116,7 +117,7 @@ func TestATestCopiesTheLastVerifiedEventOfItsHook(t *testing.T) {
 		{"a removed hook", "former", hook.Verify, "", "second"},
 	} {
 		now := time.Now().Truncate(time.Millisecond)
-		e := journal.Entry{ID: step.name, Received: now, Arrived: now, Hook: "a", HookHash: deliverylog.HookHash(step.hookID), Verified: step.verified, Trial: step.trial}
+		e := journal.Entry{ID: step.name, Received: now, Arrived: now, Hook: "a", HookHash: hookhash.Text(step.hookID), Verified: step.verified, Trial: step.trial}
 		e.Targets = []journal.Target{{State: journal.Accepted}}
 		r := webhook.Request{Method: "POST", URL: "https://relay.example/hooks/" + step.hookID, Body: []byte(step.name)}
 		if e.Sealed, err = key.Setup().Seal(e.ID, now, r.AppendJSON(nil)); err != nil {

@@ -25,6 +25,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home/deliverylog"
 	"github.com/holdmail/holdmail/appliance/internal/home/pullcmd"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/hookhash"
 	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pairing"
@@ -151,7 +152,7 @@ func (c *computer) entry(s sent) *journal.Entry {
 		s.target.To = c.program
 	}
 	e := &journal.Entry{
-		ID: fmt.Sprintf("d%d", c.count), Received: s.received, Arrived: time.Now(), Hook: s.hook, HookHash: deliverylog.HookHash(s.id), Method: "POST",
+		ID: fmt.Sprintf("d%d", c.count), Received: s.received, Arrived: time.Now(), Hook: s.hook, HookHash: hookhash.Text(s.id), Method: "POST",
 		Type: s.kind, Verified: s.verified, Size: int64(len(s.body)), Targets: append([]journal.Target{s.target}, s.others...),
 	}
 	e.Path, e.Digests = s.below, [][32]byte{sha256.Sum256(fmt.Append(nil, s.id, s.below, s.headers, s.body))}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
-	"github.com/holdmail/holdmail/appliance/internal/home/deliverylog"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/hookhash"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookroute"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -64,7 +64,7 @@ func maskFor(hooks []pull.Hook, entries ...journal.Entry) mask {
 	var secrets []string
 	for _, h := range hooks {
 		secrets = append(append(secrets, h.ID), h.Secrets...)
-		m.hashes[deliverylog.HookHash(h.ID)], m.senders[h.Verify] = true, true
+		m.hashes[hookhash.Text(h.ID)], m.senders[h.Verify] = true, true
 	}
 	for _, e := range entries {
 		m.hashes[e.HookHash], m.senders[e.Verified] = true, true
@@ -92,7 +92,7 @@ func (m mask) with(secrets ...string) mask {
 func (m mask) withIDOf(r webhook.Request) mask {
 	var id string
 	hookroute.PathBelow(r.URL, func(candidate string) bool {
-		if m.hashes[deliverylog.HookHash(candidate)] {
+		if m.hashes[hookhash.Text(candidate)] {
 			id = candidate
 		}
 		return id != ""
@@ -155,7 +155,7 @@ func (m mask) hide(text string) string { return m.hideFrom(minStartInBody, text)
 func (m mask) hideFrom(minStart int, text string) string {
 	if strings.Contains(text, "/hooks/") {
 		text = hookPath().ReplaceAllStringFunc(text, func(path string) string {
-			if m.hashes[deliverylog.HookHash(strings.TrimPrefix(path, "/hooks/"))] {
+			if m.hashes[hookhash.Text(strings.TrimPrefix(path, "/hooks/"))] {
 				return "/hooks/" + masked
 			}
 			return path

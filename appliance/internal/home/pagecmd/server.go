@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/home/deliverylog"
 	"github.com/holdmail/holdmail/appliance/internal/home/hookfile"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/hookhash"
 	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
@@ -138,7 +139,7 @@ func (s *server) knownHooks() []pull.Hook {
 
 // label returns what the page calls a hook. That is its name, unless the name is its id.
 func (s *server) label(name, hash string) string {
-	if deliverylog.HookHash(name) != hash {
+	if hookhash.Text(name) != hash {
 		return name
 	}
 	label := "unnamed " + hash[:6] // no name has a space
@@ -194,7 +195,7 @@ func (s *server) sendState(w http.ResponseWriter, r *http.Request) error {
 	var now state
 	hooks, errHooks := s.readHooks()
 	for _, h := range hooks {
-		now.Hooks = append(now.Hooks, s.label(h.Name, deliverylog.HookHash(h.ID)))
+		now.Hooks = append(now.Hooks, s.label(h.Name, hookhash.Text(h.ID)))
 	}
 	q := query{hook: s.nameOf(r.FormValue("hook")), failed: r.FormValue("failed") != "", before: before, limit: screenRows + 1}
 	entries, errList := s.log.list(r.Context(), q)

@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home/deliverylog"
 	"github.com/holdmail/holdmail/appliance/internal/home/hookfile"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/hookhash"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/homedoctor"
 	"github.com/holdmail/holdmail/appliance/webhook/pairing"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -55,7 +56,7 @@ func TestDoctorLeavesOutAFailureThatTheCorrectedTargetHasAccepted(t *testing.T) 
 		t.Fatal(err)
 	}
 	save := func(id string, event byte, to string, state journal.State) error {
-		return j.Save(time.Now(), &journal.Entry{ID: id, HookHash: deliverylog.HookHash(hook.ID), Received: time.Now(), Arrived: time.Now(), Sealed: []byte("sealed"),
+		return j.Save(time.Now(), &journal.Entry{ID: id, HookHash: hookhash.Text(hook.ID), Received: time.Now(), Arrived: time.Now(), Sealed: []byte("sealed"),
 			Event: [32]byte{event}, Digests: [][32]byte{{event}}, Targets: []journal.Target{{To: to, State: state}}})
 	}
 	err = errors.Join(save("settled", 1, "http://127.0.0.1:1", journal.Refused), save("resent", 1, hook.To[0], journal.Accepted),

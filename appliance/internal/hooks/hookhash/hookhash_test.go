@@ -1,18 +1,12 @@
 package hookhash
 
 import (
-	"os"
-	"strings"
 	"testing"
 )
 
-// Relays and logs have stored these hashes, and the relay, pull and the commands must agree on them.
+// Relays and logs have stored these hashes.
 func TestTheHashOfAHook(t *testing.T) {
-	example, err := os.ReadFile("../../../testdata/hook_hash.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	id, want, _ := strings.Cut(strings.TrimSpace(string(example)), " ")
+	const id, want = "secret-id", "2d4e223a1833d38ff89ba7abbfbd41df79b1680333e31d4e04618bcfa10059dd"
 	if got := Text(id); got != want {
 		t.Errorf("the hash of %q is %s, want %s", id, got, want)
 	}
