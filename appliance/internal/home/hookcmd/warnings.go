@@ -9,6 +9,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/runnable"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/program"
 )
@@ -56,13 +57,14 @@ var pushType = lazy.Regexp(`(?i)^(push|repo:(push|refs_changed))\b`)
 
 // doubtsOfFilter returns a text for each part of a filter that is valid, but seldom what the owner means.
 func doubtsOfFilter(h pull.Hook) (doubts []string) {
-	if h.Order == "latest" && len(h.On)+len(h.If)+len(h.Match) == 0 && slices.Contains([]string{"github", "gitlab", "bitbucket"}, h.Verify) {
+	sender, _ := signature.Of(h.Verify) // a hook that names no sender gets the zero value
+	if h.Order == "latest" && len(h.On)+len(h.If)+len(h.Match) == 0 && sender.HasBranches {
 		doubts = append(doubts, "with --order latest and no filter, an event of any type or branch takes the place of those that wait; choose the events that count with --on and --if")
 	}
 	if h.Order == "latest" && len(h.If)+len(h.Match) == 0 && slices.ContainsFunc(h.On, pushType().MatchString) {
 		doubts = append(doubts, "with --order latest, a push to any branch takes the place of those that wait; name your branch with --if, such as --if ref=refs/heads/main")
 	}
-	if types := strings.Join(h.On, ","); strings.Contains(types, " ") && h.Verify != "gitlab" {
+	if types := strings.Join(h.On, ","); strings.Contains(types, " ") && !sender.HasSpacesInTypes {
 		doubts = append(doubts, fmt.Sprintf("--on %q has a type with a space; separate several types with commas", types))
 	}
 	return slices.Concat(doubts, doubtsOfConditions("--if", h.If), doubtsOfConditions("--match", h.Match), doubtsOfConditions("--unless", h.Unless))

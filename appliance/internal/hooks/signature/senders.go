@@ -53,6 +53,10 @@ type Sender struct {
 	typeFields []string
 	// typeHeader has the type of an event, which no signature covers. It is "" if there is no such header.
 	typeHeader string
+	// HasSpacesInTypes means that the type of an event may contain a space, as in "Push Hook".
+	HasSpacesInTypes bool
+	// HasBranches means that the sender is a forge, whose events concern several branches.
+	HasBranches bool
 	// pingType is the type in the header of the event with which the sender tests a URL. It is "" if there is none.
 	pingType string
 	// envelope is the condition that programs expect of the JSON around the first of typeFields. It is "" for most senders.
@@ -118,7 +122,7 @@ func senders() []Sender {
 		{
 			Name: "github", spellings: []string{"gitea", "forgejo"}, alsoFor: "Gitea and Forgejo",
 			keys: plainKeys, read: readHub("X-Hub-Signature-256"), signNew: newGitHub,
-			idHeaders: []string{"X-GitHub-Delivery"}, typeHeader: "X-GitHub-Event", pingType: "ping",
+			idHeaders: []string{"X-GitHub-Delivery"}, typeHeader: "X-GitHub-Event", pingType: "ping", HasBranches: true,
 			usualHeaders: []string{
 				"User-Agent: GitHub-Hookshot/0000000", "X-GitHub-Hook-ID: 1",
 				"X-GitHub-Hook-Installation-Target-ID: 1", "X-GitHub-Hook-Installation-Target-Type: repository",
@@ -136,7 +140,7 @@ func senders() []Sender {
 		{
 			Name: "gitlab", keys: gitLabKeys, read: readStandard, sign: signStandard, signNew: newGitLab, tokenHeader: "X-Gitlab-Token",
 			signedIDHeader: "Webhook-Id", idHeaders: []string{"Webhook-Id", "Idempotency-Key"},
-			typeFields: []string{"object_kind", "event_name"}, typeHeader: "X-Gitlab-Event",
+			typeFields: []string{"object_kind", "event_name"}, typeHeader: "X-Gitlab-Event", HasSpacesInTypes: true, HasBranches: true,
 			usualHeaders: []string{
 				"User-Agent: GitLab/18.0.0", "X-Gitlab-Instance: https://gitlab.example", "X-Gitlab-Event-UUID: {id}", "X-Gitlab-Webhook-UUID: {id}",
 			},
@@ -146,7 +150,7 @@ func senders() []Sender {
 		// Sources: support.atlassian.com/bitbucket-cloud/docs/manage-webhooks, and "Event payload" for Data Center.
 		{
 			Name: "bitbucket", keys: plainKeys, read: readHub("X-Hub-Signature"), signNew: newHub("X-Hub-Signature"),
-			idHeaders: []string{"X-Request-UUID", "X-Request-Id"}, typeHeader: "X-Event-Key", pingType: "diagnostics:ping",
+			idHeaders: []string{"X-Request-UUID", "X-Request-Id"}, typeHeader: "X-Event-Key", pingType: "diagnostics:ping", HasBranches: true,
 			usualHeaders: []string{"User-Agent: Bitbucket-Webhooks/2.0", "X-Hook-UUID: {id}", "X-Attempt-Number: 1"},
 		},
 
