@@ -42,6 +42,12 @@ func Of(table []Mount, path string) (found Mount) {
 	return found
 }
 
+// IsPoint reports whether something is mounted at a folder.
+func IsPoint(folder string) bool {
+	mounted, _ := mountinfo.Mounted(folder) // a folder that cannot be examined counts as a part of its parent
+	return mounted
+}
+
 func saysReadOnly(options string) bool {
 	return slices.ContainsFunc(strings.Split(options, ","), func(o string) bool { return o == "ro" || o == "emergency_ro" })
 }

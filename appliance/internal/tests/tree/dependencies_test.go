@@ -29,7 +29,7 @@ func importers() map[string][]string {
 		"github.com/hanwen/go-fuse/v2":              {"appliance/internal/tests/e2e/internal/faultdisk"},
 		"github.com/hashicorp/golang-lru/v2":        {"appliance/internal/network/resolve", "appliance/internal/relay/api/admission", "appliance/internal/relay/mailbox", "appliance/internal/relay/dispatch"},
 		"github.com/julienschmidt/httprouter":       {oneFileOf + "appliance/internal/relay/api"},
-		"github.com/moby/sys/mountinfo":             {"appliance/internal/base/mounts", "appliance/internal/cli/paths"},
+		"github.com/moby/sys/mountinfo":             {"appliance/internal/base/mounts"},
 		"github.com/mr-tron/base58":                 {"appliance/did"},
 		"github.com/pires/go-proxyproto":            {oneFileOf + "appliance/internal/relay/listen"},
 		"github.com/rs/cors":                        {oneFileOf + "appliance/internal/relay/api"},
