@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
@@ -20,6 +19,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/network/idle"
+	"github.com/holdmail/holdmail/appliance/internal/network/retryafter"
 )
 
 const (
@@ -132,7 +132,7 @@ func (l *Line) getOffer(ctx context.Context, to did.ID) ([]byte, error) {
 	defer res.Body.Close()
 	silence.Stop()
 	if res.StatusCode != http.StatusOK {
-		return nil, &client.Error{Status: res.StatusCode, RetryAfter: retryAfter(res.Header)}
+		return nil, &client.Error{Status: res.StatusCode, RetryAfter: retryafter.Of(res.Header)}
 	}
 	mediaType := strings.ToLower(res.Header.Get("Content-Type"))
 	isJSON := strings.HasPrefix(mediaType, "application/json")
@@ -160,12 +160,6 @@ func offerIn(page []byte) []byte {
 		return nil
 	}
 	return text
-}
-
-// retryAfter returns the seconds that Retry-After names, or 0.
-func retryAfter(h http.Header) time.Duration {
-	seconds, _ := strconv.ParseUint(h.Get("Retry-After"), 10, 31)
-	return time.Duration(seconds) * time.Second
 }
 
 // link returns the recipient's invitation link at the relay, without a persona that the sender has chosen.

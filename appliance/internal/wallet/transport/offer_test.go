@@ -84,6 +84,21 @@ func TestWhatAnAnswerSaysAboutTheOffer(t *testing.T) {
 	}
 }
 
+func TestARefusedQueryForAnOfferNamesTheWait(t *testing.T) {
+	for value, want := range map[string]time.Duration{"90": 90 * time.Second, "Mon, 01 Jan 2001 12:02:00 GMT": 2 * time.Minute, "soon": 0} {
+		relay := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Date", "Mon, 01 Jan 2001 12:00:00 GMT")
+			w.Header().Set("Retry-After", value)
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}))
+		_, err := Sender{}.LineTo(relay.URL+"/didcomm").Offer(t.Context(), invited)
+		relay.Close()
+		if got := FailureIn(err).Wait; got != want {
+			t.Errorf("Retry-After: %s: the wait is %v (%v), want %v", value, got, err, want)
+		}
+	}
+}
+
 func TestTheQueryForAnOfferStaysWithinTheOriginAndTheGuard(t *testing.T) {
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("another origin was called") }))
 	defer other.Close()
