@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/windows"
+
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 )
 
 const shownFolder = `%LocalAppData%\holdmail\`
@@ -34,10 +36,7 @@ func TypedPath(path string) string {
 // EndedByInterrupt returns an error if it was Ctrl-C that has ended the input of the console. That looks like Ctrl-Z at
 // first, and ends ctx a moment later.
 func EndedByInterrupt(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
-	case <-time.After(300 * time.Millisecond):
-	}
+	times.Sleep(ctx, 300*time.Millisecond)
 	return context.Cause(ctx)
 }
 

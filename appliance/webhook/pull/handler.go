@@ -9,6 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/eventfilter"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
@@ -130,11 +131,8 @@ func (p *Pull) callHandler(ctx context.Context, h Handler, d Delivery) (webhook.
 func (p *Pull) finishing(ctx context.Context) (context.Context, context.CancelFunc) {
 	later, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {
-		select {
-		case <-time.After(p.StopTimeout):
-			cancel()
-		case <-later.Done():
-		}
+		times.Sleep(later, p.StopTimeout)
+		cancel()
 	})
 	return later, func() { stop(); cancel() }
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
@@ -80,9 +81,7 @@ func (f Flags) CheckPull(ctx context.Context) error {
 		if !isLocked(file) {
 			return nil
 		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-starting.Done():
+		if times.Sleep(starting, 50*time.Millisecond) != nil {
 			return fmt.Errorf("a holdmail pull has %s open, and has no socket at which this command can ask for its version: stop it, repeat this command, and restart it", file)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/home"
 	"github.com/holdmail/holdmail/appliance/internal/home/deliverylog"
@@ -207,9 +208,7 @@ func poll(ctx context.Context, pause time.Duration, limit *time.Duration, done f
 		if ok, err := done(); ok || err != nil {
 			return ok, err
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if times.Sleep(ctx, pause) != nil {
 			return false, ctx.Err()
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/target"
@@ -88,11 +89,9 @@ func Lock(ctx context.Context, path string) (unlock func(), err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, lockTimeout, fmt.Errorf("%s: %w", folder.Name(), filelock.ErrBusy))
 	defer cancel()
 	for errors.Is(filelock.Try(folder, filelock.Exclusive), filelock.ErrBusy) {
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
+		if err := times.Sleep(ctx, 10*time.Millisecond); err != nil {
 			folder.Close()
-			return nil, context.Cause(ctx)
+			return nil, err
 		}
 	}
 	return func() { folder.Close() }, nil

@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 )
 
 // errOver is the cause of the end of a context that has reached its limit.
@@ -40,9 +42,7 @@ func count(ctx context.Context, limit, step time.Duration, last time.Time, now f
 		if limit <= 0 {
 			return
 		}
-		select {
-		case <-time.After(min(step, limit)):
-		case <-ctx.Done():
+		if times.Sleep(ctx, min(step, limit)) != nil {
 			return
 		}
 	}

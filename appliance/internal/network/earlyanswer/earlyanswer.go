@@ -8,6 +8,8 @@ import (
 	"context"
 	"net/http/httptrace"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 )
 
 // patience is how long a failed write waits for an answer. That has arrived before the write failed, if at all.
@@ -21,10 +23,7 @@ func Prefer(ctx context.Context) (_ context.Context, done func()) {
 		if info.Err == nil {
 			return
 		}
-		select {
-		case <-waiting.Done():
-		case <-time.After(patience):
-		}
+		times.Sleep(waiting, patience)
 	}
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteRequest: wrote}), done
 }

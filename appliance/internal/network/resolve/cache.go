@@ -12,6 +12,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 )
 
 // The time for which a result is cached, counted from the start of its lookup.
@@ -185,10 +186,7 @@ func (c *Cache) lookUpAgain(hash digest, id did.ID) entry {
 		return entry{err: fmt.Errorf("%w: too many DIDs are being looked up again", ErrUnreachable)}
 	}
 	if last, ok := c.entries.Peek(hash); ok {
-		select {
-		case <-time.After(time.Until(last.retry)):
-		case <-c.ctx.Done():
-		}
+		times.Sleep(c.ctx, time.Until(last.retry))
 	}
 	return await(c.ctx, c.startLookup(hash, id))
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/ipaddr"
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 )
@@ -34,7 +35,7 @@ func (c *Courier) sendPrivately(ctx context.Context, start time.Time, by dial, t
 		return err
 	}
 	// All connections are closed by now. The tenth hides how long that took.
-	sleep(ctx, time.Until(start.Add(limit+limit/10)))
+	times.Sleep(ctx, time.Until(start.Add(limit+limit/10)))
 	return failed(Host, unreachable, err)
 }
 
@@ -68,16 +69,6 @@ func (c *Courier) privateDialer() outgoing.Dialer {
 func (o Options) allow(a netip.Addr) bool {
 	inside := func(p netip.Prefix) bool { return p.Contains(ipaddr.Unwrap(a)) }
 	return ipaddr.Public(a) || slices.ContainsFunc(o.Private, inside)
-}
-
-// sleep returns after d, or when ctx ends.
-func sleep(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }
 
 // elsewhere reports whether a is a public address outside the network of this machine.

@@ -12,6 +12,7 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/storage"
@@ -234,7 +235,7 @@ func (s *Service) AwaitCopies(ctx context.Context, noted func(context.Context) (
 		if n, err := noted(ctx); err != nil || !s.expectsCopy(n) {
 			return
 		}
-		sleep(ctx, pause)
+		times.Sleep(ctx, pause)
 	}
 }
 

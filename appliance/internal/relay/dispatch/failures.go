@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/services"
 	"github.com/holdmail/holdmail/appliance/internal/relay/losses/tally"
 	"github.com/holdmail/holdmail/appliance/policy"
@@ -215,17 +216,9 @@ func (s *Service) keepRecords(ctx context.Context) {
 }
 
 func (s *Service) sweepSentRecords(ctx context.Context) {
-	for sleep(ctx, time.Minute); ctx.Err() == nil; sleep(ctx, time.Hour) {
+	for times.Sleep(ctx, time.Minute); ctx.Err() == nil; times.Sleep(ctx, time.Hour) {
 		if err := s.sentRecords.Sweep(ctx); err != nil { // the store logs its own failures
 			s.Log.Debug("old delivery records could not be removed yet", "cause", err)
 		}
-	}
-}
-
-// sleep returns after d, or when ctx ends.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
 	}
 }

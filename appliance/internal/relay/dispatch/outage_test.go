@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
@@ -290,7 +291,7 @@ func (o *outage) Send(ctx context.Context, to safehttp.Endpoint, e deliver.Store
 	}
 	o.requests++
 	o.mu.Unlock()
-	sleep(ctx, map[int]time.Duration{hangs: time.Minute, masked: 11 * time.Second, slow: time.Second, crawls: 55 * time.Second}[answer])
+	times.Sleep(ctx, map[int]time.Duration{hangs: time.Minute, masked: 11 * time.Second, slow: time.Second, crawls: 55 * time.Second}[answer])
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/hang"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
@@ -103,10 +104,7 @@ func (l *LeftBehind) watch(ctx context.Context) {
 		case <-l.arrivals.signal:
 			l.update(ctx, false)
 			tick.Reset(interval)
-			select {
-			case <-ctx.Done():
-			case <-time.After(arrivalPause):
-			}
+			times.Sleep(ctx, arrivalPause)
 		}
 	}
 }

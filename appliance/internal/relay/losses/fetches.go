@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/relay/losses/tally"
 	"github.com/holdmail/holdmail/storage"
 )
@@ -81,11 +82,11 @@ func (r *Record) keepFetches(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if !sleep(ctx, fetchDelay) {
+		if times.Sleep(ctx, fetchDelay) != nil {
 			return
 		}
 		_ = r.saveFetches(ctx) // they stay in memory, and the store logs its own troubles
-		if !sleep(ctx, fetchPause) {
+		if times.Sleep(ctx, fetchPause) != nil {
 			return
 		}
 	}
@@ -132,14 +133,4 @@ func (r *Record) saveFetches(ctx context.Context) error {
 		f.byName = nil // a map does not shrink
 	}
 	return nil
-}
-
-// sleep returns after d, or with false when ctx ends.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

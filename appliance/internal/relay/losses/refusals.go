@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/relay/losses/tally"
 	"github.com/holdmail/holdmail/storage"
 )
@@ -53,10 +54,7 @@ func (r *Record) watchRefusals(ctx context.Context) {
 		case <-r.refusals.came:
 			r.judgeRefusals(ctx)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(judgePause):
-		}
+		times.Sleep(ctx, judgePause)
 	}
 }
 

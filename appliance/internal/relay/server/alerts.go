@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/hang"
 	"github.com/holdmail/holdmail/appliance/internal/base/onion"
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/alert"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/problemkind"
@@ -137,10 +138,8 @@ func (f failedStart) run(ctx context.Context, cause error, start func() error) e
 			break
 		}
 		f.log.Warn("the relay cannot start, and tries again", "cause", cause)
-		select {
-		case <-ctx.Done():
+		if times.Sleep(ctx, f.pause) != nil {
 			return cause
-		case <-time.After(f.pause):
 		}
 		cause = start()
 	}

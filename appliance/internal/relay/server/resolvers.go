@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/network/posting"
 	"github.com/holdmail/holdmail/appliance/internal/network/resolve"
 	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
@@ -114,12 +115,7 @@ func (a *Appliance) watchNode(ctx context.Context) {
 	if a.nodeCalls == nil {
 		return
 	}
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(a.nodeTestPause):
-		}
+	for times.Sleep(ctx, a.nodeTestPause) == nil {
 		a.nodeCalls.Check(ctx, testDID)
 		if !a.nodeIsGatekeeper() {
 			continue

@@ -16,6 +16,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 )
 
 // attack is one way to make the relay hold memory. Each of its connections sends the opening at
@@ -80,7 +82,7 @@ func (s *attacked) attackFrom(ctx context.Context, attacks []attack, sources, co
 		g.Go(func() {
 			for ctx.Err() == nil {
 				s.attackOnce(ctx, attacks[i/sources%len(attacks)], attacker(i%sources))
-				sleep(ctx, time.Second/2)
+				times.Sleep(ctx, time.Second/2)
 			}
 		})
 	}
@@ -140,13 +142,6 @@ func (s *attacked) connect(ctx context.Context, a attack, from string) (net.Conn
 	return secure, nil
 }
 
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-}
-
 // visits are the calls of an honest client during an attack.
 type visits struct {
 	took    []time.Duration
@@ -175,7 +170,7 @@ func (s *attacked) visit(ctx context.Context, t testing.TB) (v visits) {
 		if challenge != "" {
 			count(func() error { _, err := s.fetchWith(w, challenge); return err })
 		}
-		sleep(ctx, 300*time.Millisecond)
+		times.Sleep(ctx, 300*time.Millisecond)
 	}
 	slices.Sort(v.took)
 	return v

@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 )
 
 // load starts all clients. They end with ctx.
@@ -37,7 +39,7 @@ func (s *soak) answered(ctx context.Context, t testing.TB, err error) bool {
 		t.Errorf("%v after the start: %v", time.Since(s.started), err)
 	}
 	if err != nil {
-		sleep(ctx, 100*time.Millisecond)
+		times.Sleep(ctx, 100*time.Millisecond)
 	}
 	return err == nil
 }
@@ -74,7 +76,7 @@ func (s *soak) send(ctx context.Context, t testing.TB, sender int) {
 			if err := s.ledger.posted(body, ids, to...); err != nil {
 				t.Error(err)
 			}
-			sleep(ctx, 30*time.Millisecond)
+			times.Sleep(ctx, 30*time.Millisecond)
 		}
 	}
 }
@@ -129,7 +131,7 @@ func (s *soak) travel(ctx context.Context, t testing.TB) {
 			s.mu.Lock()
 			s.travels[keyOf(s.traveller, body)] = false
 			s.mu.Unlock()
-			sleep(ctx, 300*time.Millisecond)
+			times.Sleep(ctx, 300*time.Millisecond)
 		}
 	}
 }
@@ -146,7 +148,7 @@ func (s *soak) ring(ctx context.Context, t testing.TB) {
 				break
 			}
 		}
-		sleep(ctx, 200*time.Millisecond)
+		times.Sleep(ctx, 200*time.Millisecond)
 	}
 }
 
@@ -176,7 +178,7 @@ func (s *soak) exchangeParcels(ctx context.Context, t testing.TB) {
 				s.answered(ctx, t, err)
 			}
 		}
-		sleep(ctx, min(50*time.Millisecond+time.Since(s.started)/1000, time.Second))
+		times.Sleep(ctx, min(50*time.Millisecond+time.Since(s.started)/1000, time.Second))
 	}
 }
 
@@ -189,6 +191,6 @@ func (s *soak) backUp(ctx context.Context, t *testing.T) {
 			s.backups++
 			s.mu.Unlock()
 		}
-		sleep(ctx, 3*time.Second)
+		times.Sleep(ctx, 3*time.Second)
 	}
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/holdmail/holdmail/appliance/client/pickup"
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
 	"github.com/holdmail/holdmail/storage/durable"
 )
@@ -284,10 +285,8 @@ func (in Inbox) lock(ctx context.Context) (*pickup.Folder, error) {
 		if time.Since(start) > lockTimeout {
 			return nil, ErrBusy
 		}
-		select {
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		case <-time.After(lockPause):
+		if err := times.Sleep(ctx, lockPause); err != nil {
+			return nil, err
 		}
 	}
 }

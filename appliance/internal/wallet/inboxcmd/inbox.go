@@ -16,13 +16,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/ownpage"
 	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/receiving"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sending"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
 )
 
 // pollInterval is the time between two calls of Mailbox.Poll.
@@ -106,7 +106,7 @@ func (s *server) serve(ctx context.Context, l net.Listener) error {
 		running.Go(func() { s.fetches.run(ctx, s.fetchOnce) })
 	}
 	running.Go(func() { localserver.Serve(ctx, l, s.page.Handler(s.routes()), slog.Default()) })
-	for transport.Sleep(ctx, pollInterval) == nil {
+	for times.Sleep(ctx, pollInterval) == nil {
 		if err := s.mailbox.Poll(); err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
@@ -169,7 +170,7 @@ func (c collector) watch(ctx context.Context, address string, fetched func(began
 			pause = minPause / 2 // the first call that waits follows at once
 			continue
 		}
-		if transport.Sleep(ctx, max(pause, retryAfter(err))) != nil {
+		if times.Sleep(ctx, max(pause, retryAfter(err))) != nil {
 			return
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
 )
 
 // noticeInterval is the time between two rounds of questions for notices.
@@ -83,7 +83,7 @@ func (a adviser) watchNotices(ctx context.Context, address string, asked func(fo
 		if sure {
 			pause = noticeInterval
 		}
-		if transport.Sleep(ctx, pause) != nil {
+		if times.Sleep(ctx, pause) != nil {
 			return
 		}
 	}

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
 )
 
 // goesBefore reports whether e must be sent before newer. A letter less than half as large may overtake e, because a full
@@ -91,7 +91,7 @@ func (p Retrier) letOvertake(ctx context.Context, upload entry) (stop func()) {
 	var running sync.WaitGroup
 	running.Go(func() {
 		var plans map[string]*schedule
-		for ended := error(nil); ended == nil; ended = transport.Sleep(stopped, outboxInterval) {
+		for ended := error(nil); ended == nil; ended = times.Sleep(stopped, outboxInterval) {
 			queues, _ := p.pruneAndQueue(func(l outbox.Letter) bool {
 				return l.ID != upload.ID && l.To.Canonical() == upload.To.Canonical()
 			})

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
 )
 
 // lock locks the slot of the letter that this one repeats, or else a slot without a letter that may still be delivered.
@@ -100,7 +100,7 @@ func awaitSlot(ctx context.Context, box outbox.Outbox, id string, notify notice.
 		if waited == patience {
 			notify.Give(notice.Outbox, "%v; waiting for it", err)
 		}
-		if err := transport.Sleep(ctx, pause); err != nil {
+		if err := times.Sleep(ctx, pause); err != nil {
 			return nil, err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
@@ -68,7 +69,7 @@ func (p *parcel) upload(command context.Context) try {
 	defer watching.Wait()
 	defer end(nil)
 	watching.Go(func() {
-		for transport.Sleep(ctx, time.Second) == nil { // a pause or a stalled post need not hold up a cancellation
+		for times.Sleep(ctx, time.Second) == nil { // a pause or a stalled post need not hold up a cancellation
 			u.check()
 		}
 	})
@@ -141,7 +142,7 @@ func (u *uploader) patiently(ctx context.Context, route did.Route, post func() e
 				return last.err
 			}
 			u.task.Move("waiting for the relay's rate limit", u.BytesIn(u.Progress[route.URI].Parts))
-			if err := transport.Sleep(ctx, rateLimitPause); err != nil {
+			if err := times.Sleep(ctx, rateLimitPause); err != nil {
 				return err
 			}
 		}

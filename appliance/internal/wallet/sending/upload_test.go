@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
@@ -479,7 +480,7 @@ func TestHowLongAnEnvelopeOfAnUploadIsRepeated(t *testing.T) {
 		{"--retry after a slow post", parcel{retry: 10 * time.Second}, off, 1, 2, 2*time.Minute + time.Second, time.Minute},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			tt.p.Pause = func(ctx context.Context, d time.Duration, _ error) error { return transport.Sleep(ctx, d) }
+			tt.p.Pause = func(ctx context.Context, d time.Duration, _ error) error { return times.Sleep(ctx, d) }
 			u := uploader{parcel: &tt.p, Upload: &outbox.Upload{Parts: []outbox.Part{{Size: 1}}}}
 			u.task = notice.Func(notice.Print).Begin("sending", 1)
 			defer u.task.End()

@@ -19,6 +19,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
@@ -232,7 +233,7 @@ func (w Writer) openSender() (*identity.Identity, error) {
 // pause tells the front the reason for a retry, and waits before it.
 func (w Writer) pause(ctx context.Context, d time.Duration, why error) error {
 	w.Notify.Give(notice.Pause, "%v; retrying in %v", why, d)
-	return transport.Sleep(ctx, d)
+	return times.Sleep(ctx, d)
 }
 
 // fileFlags returns the flags that make a suggested command use the same files and proxy as this one, so that it reveals

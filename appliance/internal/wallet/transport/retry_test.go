@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 )
 
@@ -28,7 +29,7 @@ func TestNoRetryBeginsAfterItsTime(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
-			way := Sender{Until: start.Add(tt.left), Pause: func(ctx context.Context, d time.Duration, _ error) error { return Sleep(ctx, d) }}
+			way := Sender{Until: start.Add(tt.left), Pause: func(ctx context.Context, d time.Duration, _ error) error { return times.Sleep(ctx, d) }}
 			var got []time.Duration
 			way.Retry(t.Context(), func() error {
 				got = append(got, time.Since(start))
@@ -72,7 +73,7 @@ func TestEachRoundTriesAllWays(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
-			s := Sender{Until: start.Add(10 * time.Second), Pause: func(ctx context.Context, d time.Duration, _ error) error { return Sleep(ctx, d) }}
+			s := Sender{Until: start.Add(10 * time.Second), Pause: func(ctx context.Context, d time.Duration, _ error) error { return times.Sleep(ctx, d) }}
 			var got []string
 			try := func(name string, err error) func() error {
 				return func() error {

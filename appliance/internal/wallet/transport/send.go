@@ -131,13 +131,3 @@ func (s Sender) try(ctx context.Context, endpoint string, envelope []byte) call 
 	}
 	return c
 }
-
-// Sleep returns nil after d, or the cause of ctx if ctx ends earlier.
-func Sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(d):
-		return nil
-	}
-}

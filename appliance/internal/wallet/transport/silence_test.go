@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 )
 
@@ -41,7 +42,7 @@ func TestWhichFailuresPutARelayLast(t *testing.T) {
 func TestARetryBeginsWithTheRelayThatHasAnswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		calls := ""
-		s := Sender{Until: time.Now().Add(time.Minute), Pause: func(ctx context.Context, d time.Duration, _ error) error { return Sleep(ctx, d) }}
+		s := Sender{Until: time.Now().Add(time.Minute), Pause: func(ctx context.Context, d time.Duration, _ error) error { return times.Sleep(ctx, d) }}
 		err := s.Retry(t.Context(), func() error {
 			calls += "1"
 			time.Sleep(dialTimeout)

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/ratelimit/quota"
 )
 
@@ -93,12 +94,10 @@ func (s *slots) pause(ctx context.Context, limits []quota.Limit, d time.Duration
 		return errBusy
 	}
 	defer s.count(-1, limits)
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
+	if times.Sleep(ctx, d) != nil {
 		return ctx.Err()
 	}
+	return nil
 }
 
 // count adds n to the calls that wait. It reports false, and adds nothing, if that would exceed a limit.

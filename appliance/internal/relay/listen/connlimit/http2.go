@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/footprint"
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/relay/request"
 	"github.com/holdmail/holdmail/ratelimit/quota"
 )
@@ -164,10 +165,7 @@ func (w *streamWriter) linger(ctx context.Context) {
 	if w.FlushError() != nil {
 		return
 	}
-	select {
-	case <-time.After(lingerTime):
-	case <-ctx.Done():
-	}
+	times.Sleep(ctx, lingerTime)
 }
 
 // The server's writer for HTTP/2 returns no error for a deadline.

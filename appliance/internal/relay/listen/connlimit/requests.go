@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/footprint"
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/relay/request"
 )
 
@@ -63,12 +64,7 @@ func delayRefusal(r *http.Request) {
 	if !ConnOf(request.Of(r).Conn).halfInUse() {
 		return
 	}
-	wait := time.NewTimer(refusalDelay)
-	defer wait.Stop()
-	select {
-	case <-wait.C:
-	case <-r.Context().Done():
-	}
+	times.Sleep(r.Context(), refusalDelay)
 }
 
 // halfInUse reports whether more than half of the connections are open. conn may be nil.

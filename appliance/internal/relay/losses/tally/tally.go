@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/table"
 )
@@ -157,10 +158,7 @@ func (t *Tally[T]) Run(ctx context.Context, pause time.Duration) {
 				wait = errorPause
 				t.Add()
 			}
-			select {
-			case <-time.After(wait):
-			case <-ctx.Done():
-			}
+			times.Sleep(ctx, wait)
 		}
 	}
 }
