@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookage"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/webhook"
@@ -121,7 +122,7 @@ func (p *Pull) earliestNow() time.Time {
 // latestNow returns the later of the time here and the time at the relay. The log counts a delivery's age from it, so
 // that the correction of a clock that was behind removes nothing.
 func (p *Pull) latestNow() time.Time {
-	return slices.MaxFunc([]time.Time{p.Now(), p.Relay.time()}, time.Time.Compare)
+	return times.Later(p.Now(), p.Relay.time())
 }
 
 const (

@@ -29,3 +29,17 @@ func TestASleepEndsWithItsDurationOrItsContext(t *testing.T) {
 		})
 	}
 }
+
+func TestTheEarlierAndTheLaterOfTwoTimes(t *testing.T) {
+	ascending := []time.Time{{}, time.Unix(0, 0), time.Unix(0, 1)}
+	for i, a := range ascending {
+		for j, b := range ascending {
+			if got, want := Earlier(a, b), ascending[min(i, j)]; !got.Equal(want) {
+				t.Errorf("Earlier(%v, %v) = %v, want %v", a, b, got, want)
+			}
+			if got, want := Later(a, b), ascending[max(i, j)]; !got.Equal(want) {
+				t.Errorf("Later(%v, %v) = %v, want %v", a, b, got, want)
+			}
+		}
+	}
+}

@@ -3,6 +3,8 @@ package dispatch
 import (
 	"math"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 )
 
 // waitRule decides how long a plan waits for a target.
@@ -57,7 +59,7 @@ func (s *Service) waitFor(e *entry, w *queueDelays) time.Duration {
 		if w.all.since.IsZero() {
 			return restart
 		}
-		return remainder(later(received, w.all.since)) // the queue's delay may have begun anew while the entry waited
+		return remainder(times.Later(received, w.all.since)) // the queue's delay may have begun anew while the entry waited
 	case skipAfterRemainder:
 		return remainder(received)
 	}
@@ -73,15 +75,15 @@ func (s *Service) delaysOf(key queueKey) queueDelays {
 
 // until returns the end of the delays for an envelope of this size. The time is zero if no such envelope waits.
 func (w queueDelays) until(size int64) time.Time {
-	return later(w.own.forSize(size).until, w.all.forSize(size).until)
+	return times.Later(w.own.forSize(size).until, w.all.forSize(size).until)
 }
 
 // wouldHaveFailed reports whether the failures show that the target would not have taken an entry at a time.
 func (w *queueDelays) wouldHaveFailed(at time.Time, e *entry) bool {
 	switch {
-	case w.own.lastFailure().Add(w.own.retryAfter).After(later(at, w.own.lastFailure())): // it has asked not to be tried
+	case w.own.lastFailure().Add(w.own.retryAfter).After(times.Later(at, w.own.lastFailure())): // it has asked not to be tried
 		return true
-	case later(w.own.lastFailure(), w.all.lastFailure()).Before(at):
+	case times.Later(w.own.lastFailure(), w.all.lastFailure()).Before(at):
 		return false
 	case w.own.tried.has(e.id), w.own.hung: // a target that hangs costs too much time to try each
 		return true
@@ -102,7 +104,7 @@ func (t timing) next() time.Time {
 	if t.skipAt.IsZero() {
 		return t.tryAt
 	}
-	return earlier(t.tryAt, t.skipAt)
+	return times.Earlier(t.tryAt, t.skipAt)
 }
 
 // expiryMargin is the time that an envelope must have left to be sent.
@@ -115,17 +117,17 @@ func (s *Service) timingOf(w *queueDelays, e *entry, expires time.Time) timing {
 		return t
 	}
 	if e.undelivered { // the tries get more frequent as its expiry comes nearer
-		failed := later(own.since, later(own.lastFailure(), w.all.lastFailure()))
-		t.tryAt = earlier(t.tryAt, failed.Add(max(expires.Sub(failed)/2, s.delays.unit/2, own.retryAfter)))
+		failed := times.Later(own.since, times.Later(own.lastFailure(), w.all.lastFailure()))
+		t.tryAt = times.Earlier(t.tryAt, failed.Add(max(expires.Sub(failed)/2, s.delays.unit/2, own.retryAfter)))
 	}
 	if e.canTimeOut {
 		// An envelope that expires soon keeps half of its time for its recipient to fetch it here, and shares the rest among
 		// the targets that are left.
 		t.skipAt = own.since.Add(expires.Sub(own.since) / 2 / (1 + time.Duration(e.untried)))
 		if over := own.since.Add(s.waitFor(e, w)); w.wouldHaveFailed(over, e) {
-			t.skipAt = earlier(t.skipAt, over)
+			t.skipAt = times.Earlier(t.skipAt, over)
 		} else {
-			t.tryAt = earlier(t.tryAt, over)
+			t.tryAt = times.Earlier(t.tryAt, over)
 		}
 	}
 	if e.timedOut && t.tryAt.After(expires.Add(-expiryMargin)) { // it would expire unseen
@@ -152,18 +154,4 @@ func (p waitRule) tryTimeout(size int64, left time.Duration) time.Duration {
 		return limit
 	}
 	return min(limit, standbyTryTimeout+time.Duration(size/slowUploadBytesPerSecond)*time.Second)
-}
-
-func earlier(t, u time.Time) time.Time {
-	if u.Before(t) {
-		return u
-	}
-	return t
-}
-
-func later(t, u time.Time) time.Time {
-	if u.After(t) {
-		return u
-	}
-	return t
 }

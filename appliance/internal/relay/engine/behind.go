@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage/bolt"
 )
@@ -70,7 +71,7 @@ func (l *LeftBehind) compareCopies(ctx context.Context, file *bolt.Transfer, bef
 			left.MailUntil = before.MailUntil
 		}
 	default: // the report lasts even without mail, because policies and new mail are at stake too
-		left.MailUntil = later(left.Since.Add(l.config.MessageTTL), before.MailUntil)
+		left.MailUntil = times.Later(left.Since.Add(l.config.MessageTTL), before.MailUntil)
 		if !isBack && file.SkipIDs(ctx) == nil { // a file that takes no write is a problem of its own
 			l.position = l.readPosition()
 			current.Parted = l.position

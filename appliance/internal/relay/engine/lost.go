@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/problemkind"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
@@ -64,7 +65,7 @@ func (l *LeftBehind) compare(ctx context.Context, before usedStore) error {
 	current.Lost, current.LostUntil, current.Empty, current.MailUntil = time.Time{}, time.Time{}, false, time.Time{}
 	current.Earlier = slices.Concat([]storage.Origin{before.Origin}, before.Earlier[:min(len(before.Earlier), maxFormer-1)])
 	if isNew && before.Left.IsZero() { // an owner who comes back to a folder may have emptied it
-		current.Lost, current.LostUntil = now, later(now.Add(l.config.MessageTTL), before.MailUntil)
+		current.Lost, current.LostUntil = now, times.Later(now.Add(l.config.MessageTTL), before.MailUntil)
 		l.log.Error("the store is a new one, and the mail of the one before is lost: see holdmail doctor", "store", current.Name)
 	}
 	if !before.Empty && before.MailUntil.IsZero() && !before.Lost.IsZero() { // release 6 did not record whether it had mail
@@ -74,13 +75,6 @@ func (l *LeftBehind) compare(ctx context.Context, before usedStore) error {
 		l.addReplaced(before)
 	}
 	return nil
-}
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }
 
 // addReplaced remembers a store that is no longer in its place, if it has mail.

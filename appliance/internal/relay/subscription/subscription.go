@@ -11,11 +11,11 @@ import (
 	"encoding/hex"
 	"errors"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/network/source"
 	"github.com/holdmail/holdmail/storage"
 )
@@ -88,7 +88,7 @@ func withoutJumps(now func() time.Time) func() time.Time {
 	first := now().Round(0)
 	began := time.Now()
 	return func() time.Time {
-		return slices.MinFunc([]time.Time{now().Round(0), first.Add(time.Since(began))}, time.Time.Compare)
+		return times.Earlier(now().Round(0), first.Add(time.Since(began)))
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
 
@@ -189,12 +190,7 @@ func (t Target) withholdsRepeats() bool {
 }
 
 // latestDate returns the later of Received and Signed. The ledger must detect replays dated up to that time.
-func (e *Entry) latestDate() time.Time {
-	if e.Signed.After(e.Received) {
-		return e.Signed
-	}
-	return e.Received
-}
+func (e *Entry) latestDate() time.Time { return times.Later(e.Received, e.Signed) }
 
 // sizeInLog returns what an entry with its sealed request takes in the log.
 func (e *Entry) sizeInLog(sealed []byte) int64 {

@@ -5,6 +5,8 @@ import (
 	"crypto/tls"
 	"encoding/binary"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 )
 
 // plan has all that decides when the certificate of a domain is renewed.
@@ -44,12 +46,12 @@ func (p plan) suggested() time.Time {
 		return start
 	}
 	if start.Before(p.usual()) {
-		end = earlier(end, p.usual())
+		end = times.Earlier(end, p.usual())
 	}
 	sum := sha256.Sum256(p.pair.Leaf.Raw)
 	at := start.Add(end.Sub(start) / (1 << 16) * time.Duration(binary.BigEndian.Uint16(sum[:])))
 	// The server may name years that JSON cannot express.
-	return earlier(later(at, time.Unix(0, 0)), p.pair.Leaf.NotAfter).UTC()
+	return times.Earlier(times.Later(at, time.Unix(0, 0)), p.pair.Leaf.NotAfter).UTC()
 }
 
 // isAdvised reports whether the time that the server suggests has come.
@@ -63,7 +65,7 @@ func (p plan) renews() time.Time {
 	if at.IsZero() {
 		return p.usual()
 	}
-	return earlier(later(at, p.early.pauseEnd(p.lifetime())), p.usual())
+	return times.Earlier(times.Later(at, p.early.pauseEnd(p.lifetime())), p.usual())
 }
 
 // untilDue returns the time until the certificate must be renewed. A certificate that is not valid
@@ -87,20 +89,6 @@ func (p plan) replaces() string {
 		return ""
 	}
 	return certificateID(p.pair.Leaf)
-}
-
-func earlier(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return a
-	}
-	return b
-}
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }
 
 // Renewal describes when the certificate of a domain is renewed. Without a certificate, only Due is set.

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/network/source"
 	"github.com/holdmail/holdmail/appliance/internal/relay/request"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
@@ -97,7 +98,7 @@ type body struct {
 // Read waits for the next bytes. It returns membudget.ErrPreempted if the request had to give
 // its memory to a faster one.
 func (b *body) Read(p []byte) (int, error) {
-	b.setDeadline(earlier(time.Now().Add(StallTimeout), b.partDue))
+	b.setDeadline(times.Earlier(time.Now().Add(StallTimeout), b.partDue))
 	if b.preempted.Load() { // preempt may have run just before the deadline was set
 		return 0, membudget.ErrPreempted
 	}
@@ -153,11 +154,4 @@ func (b *body) setDeadline(t time.Time) {
 	if !b.finished {
 		_ = b.control.SetReadDeadline(t)
 	}
-}
-
-func earlier(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return a
-	}
-	return b
 }
