@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
+	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/status"
 )
@@ -116,4 +117,4 @@ func (r testRelay) run(t *testing.T) {
 	t.Cleanup(serving.Wait)
 }
 
-var stores = Stores{IsEmpty: server.IsEmpty, HasMail: server.HasMail}
+var stores = Stores{IsEmpty: engine.IsEmpty, HasMail: server.HasMail}

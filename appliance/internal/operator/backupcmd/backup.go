@@ -20,6 +20,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/backupstate"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/operator/backups"
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
@@ -211,7 +212,7 @@ func (r foundRelay) saved(ctx context.Context, bytes int64) (err error) {
 	if r.socket != "" {
 		err = control.BackupSaved(ctx, r.socket, bytes)
 	} else {
-		err = server.RecordBackup(r.config, bytes)
+		err = backupstate.Record(r.config.DataFolder, status.Backup{Time: time.Now(), Bytes: bytes}, "")
 	}
 	if err != nil {
 		return fmt.Errorf("the backup is complete, but holdmail status will not show it: %w", err)
@@ -317,7 +318,20 @@ func (b Backup) record(ctx context.Context, failure error) {
 	if errors.Is(err, fs.ErrPermission) || err == nil && relay.socket != "" && control.BackupEnded(ctx, relay.socket, run) == nil {
 		return
 	}
-	_ = server.RecordBackupResult(b.dataFolder(ctx, relay), run)
+	_ = recordInFolder(b.dataFolder(ctx, relay), run)
+}
+
+// recordInFolder records in the data folder of a relay that is not running how a backup has ended, as
+// control.BackupEnded does. It writes nothing where no relay has left a file, such as the mount point of a missing disk.
+func recordInFolder(folder string, run status.BackupResult) error {
+	inUse := folder != "" && slices.ContainsFunc(config.RelayFiles(), func(f config.RelayFile) bool {
+		_, err := os.Lstat(filepath.Join(folder, f.Name))
+		return f.ByRelay && err == nil
+	})
+	if !inUse {
+		return nil
+	}
+	return (&backupstate.Results{Folder: folder}).Add(run)
 }
 
 // dataFolder returns the data folder of a relay that is stopped, hangs, or is too old to record a result. It returns "" if

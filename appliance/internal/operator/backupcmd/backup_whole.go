@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/backupstate"
 	"github.com/holdmail/holdmail/appliance/internal/operator/backups"
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
 	"github.com/holdmail/holdmail/appliance/internal/operator/wholebackup"
@@ -126,7 +127,7 @@ func (b Backup) saveWhole(ctx context.Context, found foundRelay, version cli.Ver
 	if err := errors.Join(w.NoOnionKey, w.lacks); err != nil {
 		return fmt.Errorf("the backup is saved, but it is incomplete: %w", err)
 	}
-	if err := server.RecordWholeBackup(relay.Config, status.Backup{Time: w.Manifest.Time, Bytes: size}, w.Manifest.Onion); err != nil {
+	if err := backupstate.Record(relay.Config.DataFolder, status.Backup{Time: w.Manifest.Time, Bytes: size}, w.Manifest.Onion); err != nil {
 		return fmt.Errorf("the backup is complete, but holdmail status will not show it: %w", err)
 	}
 	if b.Keep > 0 {

@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
+	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage/bolt"
@@ -85,7 +86,7 @@ func checkFile(ctx context.Context, file string) (err error) {
 	if err != nil {
 		return err
 	}
-	found, err := server.Check(ctx, settings)
+	found, err := engine.Check(ctx, settings)
 	if err == nil {
 		err = report(found)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
+	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
@@ -188,9 +189,9 @@ func (m Migrate) places(ctx context.Context, c config.Config) (from, to place, e
 	}
 	switch {
 	case namesSetting(m.From):
-		from.Redis, err = server.RedisInUse(ctx, c)
+		from.Redis, err = engine.RedisInUse(ctx, c)
 	case namesSetting(m.To) && !from.isRedis():
-		to.Redis, err = server.RedisInUse(ctx, c)
+		to.Redis, err = engine.RedisInUse(ctx, c)
 	}
 	if from.isRedis() != to.isRedis() && !namesSetting(m.From) && !namesSetting(m.To) {
 		warnOfDatabaseZero(ctx, from.Redis+to.Redis)

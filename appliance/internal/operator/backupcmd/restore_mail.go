@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
+	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/internal/relay/owners"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -87,7 +88,7 @@ func (s source) prepareDatabase(ctx context.Context, c config.Config) (*bolt.Res
 
 // hasOwnMail reports whether a relay that is stopped has something in its database.
 func hasOwnMail(c config.Config) bool {
-	empty, err := server.IsEmpty(c)
+	empty, err := engine.IsEmpty(c)
 	return err == nil && !empty
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/backupstate"
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
 	"github.com/holdmail/holdmail/appliance/internal/operator/wholebackup"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
@@ -276,7 +277,7 @@ func (s *restoration) write(ctx context.Context, mail preparedMail) error {
 	}
 	carryNumbers(s.relay.Config.DataFolder, s.Config.DataFolder)
 	s.source.continueNumbers(s.Config.DataFolder, s.backup.Manifest.Number)
-	return server.RecordWholeBackup(s.Config, status.Backup{Time: s.backup.Manifest.Time, Bytes: s.size}, s.backup.Manifest.Onion)
+	return backupstate.Record(s.Config.DataFolder, status.Backup{Time: s.backup.Manifest.Time, Bytes: s.size}, s.backup.Manifest.Onion)
 }
 
 func sameStore(a, b config.Config) bool {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
-	"github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
@@ -82,8 +82,8 @@ func (m move) isWorthKeeping(name string) bool {
 // holdsMail reports whether the database in a folder contains anything that its owner would miss. A damaged database
 // counts.
 func holdsMail(folder string) (bool, error) {
-	empty, err := server.IsEmpty(config.Config{Engine: "bolt", DataFolder: folder})
-	if errors.Is(err, server.ErrInUse) {
+	empty, err := engine.IsEmpty(config.Config{Engine: "bolt", DataFolder: folder})
+	if errors.Is(err, bolt.ErrInUse) {
 		return true, fmt.Errorf("%w: stop that relay first", err)
 	}
 	return !empty, nil

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
-	"github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/server/permissions"
 )
 
 // checkFolderName returns an error if the relay's user must not own the folder, or if a unit file cannot name it.
@@ -22,7 +22,7 @@ func checkFolderName(folder string) error {
 		return errors.New("the folder must be an absolute path")
 	case !utf8.ValidString(real) || strings.ContainsFunc(real, unicode.IsControl) || strings.ContainsAny(real, `\"'`):
 		return fmt.Errorf("systemd cannot mount %q: choose a path without quotes, backslashes and control characters", real)
-	case server.IsSharedFolder(real):
+	case permissions.IsSharedFolder(real):
 		return fmt.Errorf("the relay needs a folder of its own, such as %s", filepath.Join(folder, "holdmail"))
 	}
 	return nil

@@ -181,7 +181,7 @@ func OnionAddress(c config.Config) string {
 // SavedKeys records which onion keys the encrypted backups of an installation have, because this machine cannot read them.
 //
 // It also counts incomplete backups and former names, so that rotation never removes the last copy of a key. The relay's
-// warning must err to the other side, and therefore trusts only lastKeyFile: see server.OnionWasSaved.
+// warning must err to the other side, and therefore trusts only lastKeyFile: see backupstate.UnsavedOnion.
 type SavedKeys struct {
 	Folder string // the data folder
 }

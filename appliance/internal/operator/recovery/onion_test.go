@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/backupstate"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -104,15 +104,15 @@ func TestRotationKnowsEachKeyThatTheRelayCountsAsSaved(t *testing.T) {
 	keys := SavedKeys{Folder: c.DataFolder}
 	expect := func(when string, saved bool) {
 		t.Helper()
-		if got := server.OnionWasSaved(c); got != saved || !keys.Has(first) {
+		if got := backupstate.UnsavedOnion(c.DataFolder, c.OnionName) == ""; got != saved || !keys.Has(first) {
 			t.Errorf("%s: the relay counts the key as saved: %t, and rotation: %t; want %t and true", when, got, keys.Has(first), saved)
 		}
 	}
-	if err := server.RecordWholeBackup(c, status.Backup{}, first); err != nil {
+	if err := backupstate.Record(c.DataFolder, status.Backup{}, first); err != nil {
 		t.Fatal(err)
 	}
 	expect("after a backup", true)
-	if err := cmp.Or(keys.Add(second), server.RecordWholeBackup(c, status.Backup{}, second)); err != nil {
+	if err := cmp.Or(keys.Add(second), backupstate.Record(c.DataFolder, status.Backup{}, second)); err != nil {
 		t.Fatal(err)
 	}
 	expect("after a backup with another key, which may have replaced the first", false)

@@ -14,7 +14,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
-	"github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
@@ -120,7 +120,7 @@ func (s *Scratch) Check(ctx context.Context, c config.Config) (status.Check, err
 	c.Engine = "bolt"
 	c.DataFolder = s.inFolder()
 	c.DiskFloor = 0
-	found, err := server.Check(ctx, c)
+	found, err := engine.Check(ctx, c)
 	if err == nil && len(found.Damaged) > 0 {
 		err = fmt.Errorf("%w, such as %s", storage.ErrPartlyDamaged, found.Damaged[0])
 	}

@@ -5,12 +5,13 @@ package relaycli
 import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
+	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
 // Stores lets package installed look into the stores of the relay.
-var Stores = installed.Stores{IsEmpty: server.IsEmpty, HasMail: server.HasMail}
+var Stores = installed.Stores{IsEmpty: engine.IsEmpty, HasMail: server.HasMail}
 
 // ForSenders returns the address that a relay's owner gives to others. The settings c decide if they name one, because
 // they may be newer than the relay. running is the relay's status, or empty.

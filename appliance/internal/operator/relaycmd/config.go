@@ -18,7 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
-	"github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/storage/redis"
 )
 
@@ -221,7 +221,7 @@ func checkMailStays(ctx context.Context, relay installed.Relay, before, after co
 		return nil
 	}
 	bothBolt := before.Engine == "bolt" && after.Engine == "bolt"
-	if empty, err := server.IsEmpty(after); err == nil && !empty && !bothBolt {
+	if empty, err := engine.IsEmpty(after); err == nil && !empty && !bothBolt {
 		cli.Warn("the mail in %s stays there: what holdmail migrate has not copied is no longer served", before.Store())
 		return nil
 	}
@@ -240,14 +240,14 @@ func sameDatabase(ctx context.Context, a, b config.Config) bool {
 	if a.Engine != "redis" || b.Engine != "redis" {
 		return false
 	}
-	first, errFirst := server.RedisInUse(ctx, a)
-	second, errSecond := server.RedisInUse(ctx, b)
+	first, errFirst := engine.RedisInUse(ctx, a)
+	second, errSecond := engine.RedisInUse(ctx, b)
 	return errFirst == nil && errSecond == nil && redis.Shown(first) == redis.Shown(second)
 }
 
 // isEmpty reports whether a store is known to be empty. If the relay has the store open, isEmpty asks the relay.
 func isEmpty(ctx context.Context, relay installed.Relay, c config.Config) bool {
-	if empty, err := server.IsEmpty(c); err == nil {
+	if empty, err := engine.IsEmpty(c); err == nil {
 		return empty
 	}
 	s, err := relaycli.AskRelay(ctx, relay.WithoutCallerEnv().Sockets(), control.Status)

@@ -18,9 +18,11 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/operator/datacmd"
 	"github.com/holdmail/holdmail/appliance/internal/operator/linkcheck"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
+	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/internal/relay/owners"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/storage/bolt"
 )
 
 // configCheck reads the settings file as the relay does at its start.
@@ -120,7 +122,7 @@ func checkNamedFile(c config.Config, path string) error {
 // warning if the old store cannot be read, or if the new one has mail, which may be a copy.
 func checkRestartKeepsMail(ctx context.Context, loaded *config.Loaded) {
 	after := loaded.Config
-	before, changed := server.LastStore(after)
+	before, changed := engine.LastStore(after)
 	if !changed || sameDatabase(ctx, before, after) {
 		return
 	}
@@ -132,7 +134,7 @@ func checkRestartKeepsMail(ctx context.Context, loaded *config.Loaded) {
 	if !kept {
 		return
 	}
-	if empty, err := server.IsEmpty(after); err == nil && !empty {
+	if empty, err := engine.IsEmpty(after); err == nil && !empty {
 		loaded.Warnings = append(loaded.Warnings, change+", and mail that was not copied stays behind")
 		return
 	}
@@ -141,8 +143,8 @@ func checkRestartKeepsMail(ctx context.Context, loaded *config.Loaded) {
 
 // keepsMail reports whether a store is known not to be empty. It asks the relay that has the store open.
 func keepsMail(ctx context.Context, c config.Config) (bool, error) {
-	empty, err := server.IsEmpty(c)
-	if !errors.Is(err, server.ErrInUse) {
+	empty, err := engine.IsEmpty(c)
+	if !errors.Is(err, bolt.ErrInUse) {
 		return err == nil && !empty, err
 	}
 	s, errAsk := control.Status(ctx, c.ControlSocket)

@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
+	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/systemd"
@@ -131,7 +132,7 @@ func (s Serve) afterStop(ctx context.Context) error {
 
 // load reads the settings. A named file must exist, unless systemd runs the relay.
 func (s Serve) load() (config.Loaded, error) {
-	sources := config.Sources{Flags: s.Flags, Environ: os.Environ(), IsEmpty: server.IsEmpty}
+	sources := config.Sources{Flags: s.Flags, Environ: os.Environ(), IsEmpty: engine.IsEmpty}
 	managed := systemd.Managed() || s.AfterStop
 	var readErr error
 	if s.EnvFile == "" && !managed {

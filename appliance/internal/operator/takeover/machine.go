@@ -17,7 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
-	"github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
@@ -101,6 +101,6 @@ func isEmpty(folder string) (empty bool, err error) {
 	if _, err := io.Copy(scratch, database); err != nil {
 		return false, err
 	}
-	empty, damage := server.IsEmpty(config.Config{Engine: "bolt", DataFolder: filepath.Dir(scratch.Path())})
+	empty, damage := engine.IsEmpty(config.Config{Engine: "bolt", DataFolder: filepath.Dir(scratch.Path())})
 	return empty && damage == nil, nil
 }

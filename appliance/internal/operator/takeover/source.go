@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
+	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/storage/durable"
 )
@@ -40,7 +41,7 @@ func findSource(user *account) (found *source, err error) {
 		if paths.Exists(s.relay.File) || s.relay.HasService() {
 			found = s
 		} else if !paths.Exists(s.relay.File+retiredSuffix) && server.HasMail(s.loaded.Config) {
-			if empty, _ := server.IsEmpty(s.loaded.Config); !empty { // a database in use is not empty
+			if empty, _ := engine.IsEmpty(s.loaded.Config); !empty { // a database in use is not empty
 				found = s
 			}
 		}
@@ -61,7 +62,7 @@ func (s *source) plan(ctx context.Context, asService bool) (recovery.Plan, error
 	if dropIn, err := dropInWithSettings(s.relay.Service()); err != nil || dropIn != "" {
 		return recovery.Plan{}, errors.Join(err, fmt.Errorf("%s has settings: move them into %s", dropIn, s.relay.File))
 	}
-	if last, changed := server.LastStore(c); changed {
+	if last, changed := engine.LastStore(c); changed {
 		return recovery.Plan{}, fmt.Errorf("its settings name %s, but it last kept its mail in %s: see holdmail doctor", c.Store(), last.Store())
 	}
 	if _, err := os.Stat(c.DataFolder); err != nil && c.DataFolder != c.StateFolder {

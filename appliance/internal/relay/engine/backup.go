@@ -50,7 +50,7 @@ func (b Backups) Saved(bytes int64) error {
 var errNoFile = errors.New("this relay keeps its mail in no file that could be checked")
 
 // Check opens the database that c names, reads everything in it, and returns what is damaged. No relay may use
-// the database at the same time.
+// the database at the same time. It returns an error for an engine without a file.
 func Check(ctx context.Context, c config.Config) (found status.Check, err error) {
 	if DataFile(c) == "" {
 		return found, errNoFile

@@ -78,7 +78,9 @@ func NoBackup(c config.Config) error {
 	return nil
 }
 
-// IsEmpty reports whether the store that c names keeps nothing that its owner would miss. It changes nothing.
+// IsEmpty reports whether the store that c names keeps nothing that its owner would miss: no mail, policy, webhook
+// delivery or record of OpenPayload. A missing file and a store in memory are empty. IsEmpty changes and creates nothing,
+// and takes a few seconds at most. The error is bolt.ErrInUse if a running relay has the file open.
 func IsEmpty(c config.Config) (bool, error) {
 	k := kindOf(c)
 	if k.isEmpty == nil {

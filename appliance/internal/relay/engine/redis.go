@@ -12,7 +12,7 @@ import (
 )
 
 // RedisInUse returns the URL, with its password, of the database in which a relay with these settings keeps its mail.
-// Older versions ignored the parameter db, and the result is database 0 until their mail is moved.
+// Older versions ignored the parameter db, and the result is database 0 until their mail is moved. RedisInUse changes nothing.
 func RedisInUse(ctx context.Context, c config.Config) (string, error) {
 	url, err := redis.Locate(ctx, c.RedisURL, ranOnRedis(c))
 	return redis.WithLogin(url, c.RedisURL), err

@@ -29,6 +29,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/backupstate"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/relaydoctor"
@@ -163,7 +164,7 @@ func (r *watchedRelay) dismiss() {
 func (r *watchedRelay) backUp() {
 	r.t.Helper()
 	now := r.clock.Now()
-	r.must(RecordWholeBackup(r.config, status.Backup{Time: now, Bytes: 1}, r.config.OnionName))
+	r.must(backupstate.Record(r.config.DataFolder, status.Backup{Time: now, Bytes: 1}, r.config.OnionName))
 	r.must(control.BackupEnded(r.t.Context(), r.config.ControlSocket, status.BackupResult{Kind: status.WholeBackup, Succeeded: now}))
 }
 

@@ -6,15 +6,9 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"path/filepath"
-	"slices"
-	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/appliance/internal/monitor/backupstate"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
-	"github.com/holdmail/holdmail/appliance/internal/relay/server/permissions"
-	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/durable"
@@ -28,41 +22,12 @@ func HasMail(c config.Config) bool {
 }
 
 // StoppedBackup returns a copy of the mail of a relay that is not running. The caller closes it, and calls
-// RecordBackup once it is saved. The relay cannot start until StoppedBackup returns.
+// backupstate.Record once it is saved. The relay cannot start until StoppedBackup returns.
 func StoppedBackup(ctx context.Context, c config.Config, copied func(bytes int64)) (*os.File, error) {
 	if err := engine.NoBackup(c); err != nil {
 		return nil, err
 	}
 	return bolt.CopyFile(ctx, engine.DataFile(c), copied)
-}
-
-// RecordBackup records for holdmail status that a backup is complete.
-func RecordBackup(c config.Config, bytes int64) error {
-	return backupstate.Record(c.DataFolder, status.Backup{Time: time.Now(), Bytes: bytes}, "")
-}
-
-// RecordBackupResult records in the data folder of a relay that is not running how a backup has ended, as
-// control.BackupEnded does. It writes nothing where no relay has left a file, such as the mount point of a missing disk.
-func RecordBackupResult(folder string, run status.BackupResult) error {
-	inUse := folder != "" && slices.ContainsFunc(config.RelayFiles(), func(f config.RelayFile) bool {
-		_, err := os.Lstat(filepath.Join(folder, f.Name))
-		return f.ByRelay && err == nil
-	})
-	if !inUse {
-		return nil
-	}
-	return (&backupstate.Results{Folder: folder}).Add(run)
-}
-
-// RecordWholeBackup records for holdmail status and doctor that a whole backup is complete. onionName is "" unless the
-// backup has the key of that name.
-func RecordWholeBackup(c config.Config, b status.Backup, onionName string) error {
-	return backupstate.Record(c.DataFolder, b, onionName)
-}
-
-// OnionWasSaved reports whether the relay's onion name is the last one with its key in a complete whole backup.
-func OnionWasSaved(c config.Config) bool {
-	return c.OnionName != "" && backupstate.UnsavedOnion(c.DataFolder, c.OnionName) == ""
 }
 
 // PrepareRestore checks a backup that is to replace the mail of a relay. The relay must be stopped.
@@ -74,12 +39,6 @@ func PrepareRestore(ctx context.Context, c config.Config, backup string) (*bolt.
 		return nil, err
 	}
 	return bolt.PrepareRestore(ctx, backup, engine.DataFile(c), engine.Options(c, slog.New(slog.DiscardHandler)))
-}
-
-// Check opens the database that c names, reads everything in it, and returns what is damaged. No relay may use
-// the database at the same time. It returns an error for an engine without a file.
-func Check(ctx context.Context, c config.Config) (found status.Check, err error) {
-	return engine.Check(ctx, c)
 }
 
 // Salvage copies what can be read of the damaged database from into the new file to. It calls lost with a line for
@@ -146,25 +105,3 @@ func Migrate(ctx context.Context, c config.Config, m Migration) (r MigrationResu
 	r.Held, err = to.Figures.Totals(ctx)
 	return r, err
 }
-
-// RedisInUse returns the URL, with its password, of the database in which a relay with these settings keeps its mail.
-// Older versions ignored the parameter db, and the result is database 0 until their mail is moved. RedisInUse changes nothing.
-func RedisInUse(ctx context.Context, c config.Config) (string, error) {
-	return engine.RedisInUse(ctx, c)
-}
-
-// ErrInUse means that a running relay has locked the database.
-var ErrInUse = bolt.ErrInUse
-
-// IsEmpty reports whether the store that c names keeps nothing that its owner would miss: no mail, policy, webhook
-// delivery or record of OpenPayload. A missing file and a store in memory are empty. IsEmpty changes and creates nothing,
-// and takes a few seconds at most. The error is ErrInUse if a running relay has the file open.
-func IsEmpty(c config.Config) (bool, error) { return engine.IsEmpty(c) }
-
-// LastStore returns c with the store and the operator's socket of the relay's last start. It returns false if that store
-// is the one that c names, or is not known. It changes nothing.
-func LastStore(c config.Config) (config.Config, bool) { return engine.LastStore(c) }
-
-// IsSharedFolder reports whether a path is a folder of the system or a home folder, which must not be given to the
-// relay's user.
-func IsSharedFolder(path string) bool { return permissions.IsSharedFolder(path) }

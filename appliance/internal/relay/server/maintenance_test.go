@@ -11,15 +11,16 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
 
 func TestCheckRefusesAnEngineWithoutAFile(t *testing.T) {
-	for _, engine := range []string{"memory", "redis"} {
+	for _, name := range []string{"memory", "redis"} {
 		c := testConfig(t)
-		c.Engine = engine
-		if _, err := Check(t.Context(), c); err == nil || !strings.Contains(err.Error(), "no file") {
-			t.Errorf("Check with the engine %s = %v, want an error that says that there is no file", engine, err)
+		c.Engine = name
+		if _, err := engine.Check(t.Context(), c); err == nil || !strings.Contains(err.Error(), "no file") {
+			t.Errorf("Check with the engine %s = %v, want an error that says that there is no file", name, err)
 		}
 	}
 }
@@ -44,7 +45,7 @@ func eachLastingEngine(t *testing.T, test func(*testing.T, config.Config)) {
 
 func wantEmpty(t *testing.T, c config.Config, want bool) {
 	t.Helper()
-	if got, err := IsEmpty(c); got != want || err != nil {
+	if got, err := engine.IsEmpty(c); got != want || err != nil {
 		t.Errorf("IsEmpty = %v, %v; want %v", got, err, want)
 	}
 }
@@ -64,7 +65,7 @@ func TestARelayIsEmptyAfterASelftest(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-		if _, err := IsEmpty(c); c.Engine == "bolt" && !errors.Is(err, ErrInUse) {
+		if _, err := engine.IsEmpty(c); c.Engine == "bolt" && !errors.Is(err, bolt.ErrInUse) {
 			t.Errorf("IsEmpty of a running relay = %v, want ErrInUse", err)
 		}
 		stop()
