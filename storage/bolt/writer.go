@@ -27,10 +27,6 @@ const (
 	batchPages = 2048
 )
 
-// CommitBytes returns how many bytes of bodies a commit copies at most if the largest body
-// has the given size. Commits never run at the same time.
-func CommitBytes(largest int64) int64 { return batchBytes + largest }
-
 // A leader with less than fewTasks tasks yields up to maxYields times before it commits them.
 const (
 	fewTasks  = 8
