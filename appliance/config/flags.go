@@ -141,13 +141,3 @@ func expected(kind string, text []byte, cause error) error {
 	}
 	return nil
 }
-
-// UnambiguousAge checks an age after which something is deleted. If its m may mean months, as from 1m to 24m, it returns
-// those months in days, such as 180d, and an error that names both spellings. It returns any other text unchanged.
-func UnambiguousAge(text string) (string, error) { return spelling.UnambiguousAge(text) }
-
-// CheckURL returns an error unless text is an http or https URL whose host and port can exist.
-func CheckURL(text string) error { return spelling.CheckURL(text) }
-
-// CheckHostPort returns an error unless text is a host that can exist, a colon and a port.
-func CheckHostPort(text string) error { return spelling.CheckHostPort(text) }

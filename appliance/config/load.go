@@ -67,13 +67,6 @@ func ControlSocket(environ []string) string {
 	return tolerant(Flags{}, unquotedEnviron(environ), nil).ControlSocket
 }
 
-// ContainerNetworks returns the networks of the program's container, if others reach it only through published ports.
-// It returns nil if the program has the user's own network.
-func ContainerNetworks() []netip.Prefix { return slices.Clone(container.Networks()) }
-
-// InImage reports whether the program runs from its place in holdmail's container image.
-func InImage() bool { return container.Inside() }
-
 // tolerant returns the values of the valid settings.
 func tolerant(flags Flags, env, places map[string]string) (c Config) {
 	c.parse(flags, env, places)

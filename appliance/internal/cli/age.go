@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -19,7 +20,7 @@ type Age time.Duration
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (a *Age) UnmarshalText(text []byte) error {
-	if _, err := config.UnambiguousAge(string(text)); err != nil {
+	if _, err := spelling.UnambiguousAge(string(text)); err != nil {
 		return err
 	}
 	if err := (*config.Duration)(a).UnmarshalText(text); err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/onion"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/outgoing"
@@ -53,7 +54,7 @@ func (f RelayFlags) Client() (*client.Client, error) {
 		}
 		address = local.LocalURL()
 	}
-	if f.Socks != "" && config.CheckHostPort(f.Socks) != nil {
+	if f.Socks != "" && spelling.CheckHostPort(f.Socks) != nil {
 		return nil, errors.New("a SOCKS proxy is an address and a port, such as 127.0.0.1:9050")
 	}
 	settings, _ := installed.OutboundSettings()

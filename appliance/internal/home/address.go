@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
@@ -28,7 +28,7 @@ func ForSenders(ctx context.Context, s settings.Settings, relay string) string {
 		public, err := askPublicURL(ctx, s, relay)
 		if err != nil {
 			advice = "the relay may also have a public address, but asking it has failed (" + err.Error() + ")"
-		} else if config.CheckURL(public) == nil && isPublic(public) && public == terminal.Line(public) && !strings.Contains(public, " ") {
+		} else if spelling.CheckURL(public) == nil && isPublic(public) && public == terminal.Line(public) && !strings.Contains(public, " ") {
 			return public
 		}
 		advice += "; later, " + cli.ProgramName() + " hook list prints the current URL"

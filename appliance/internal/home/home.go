@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/keyfile"
@@ -161,7 +162,7 @@ func (f Flags) SocksProxy() string {
 
 // CheckRelay returns an error if holdmail pull would not fetch from a URL, even with Tor's proxy.
 func CheckRelay(address string) error {
-	if err := config.CheckURL(address); err != nil {
+	if err := spelling.CheckURL(address); err != nil {
 		return fmt.Errorf("want a URL such as https://relay.example: %w", err)
 	}
 	_, err := pull.NewRelayWith(address, "", Flags{Relay: address}.rule())

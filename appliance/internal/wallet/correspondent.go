@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
-	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
@@ -44,7 +44,7 @@ func (f CorrespondentFlags) Validate() error {
 
 // CheckSocks returns an error unless socks is a valid value of --socks.
 func CheckSocks(socks string) error {
-	if socks != "" && config.CheckHostPort(socks) != nil {
+	if socks != "" && spelling.CheckHostPort(socks) != nil {
 		return errors.New("--socks: want an address and a port, such as 127.0.0.1:9050")
 	}
 	return nil

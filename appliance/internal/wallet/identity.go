@@ -11,7 +11,7 @@ import (
 	"io/fs"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
-	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
@@ -63,7 +63,7 @@ func warnOfFile(file string, i *identity.Identity, notify notice.Func) {
 		notify.Give(notice.IdentityFile, "%s: %v", file, err)
 	}
 	for _, relay := range i.Relays() {
-		if err := config.CheckURL(relay); err != nil {
+		if err := spelling.CheckURL(relay); err != nil {
 			notify.Give(notice.IdentityFile, "%s: the relay %s is mistyped: %v", file, displayname.Quote(relay), err)
 		}
 	}

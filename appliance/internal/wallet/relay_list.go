@@ -11,7 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/client/pickup"
-	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
@@ -45,7 +45,7 @@ func CheckEnteredRelays(relays []string) error {
 		return err
 	}
 	for _, relay := range relays {
-		if err := config.CheckURL(relay); err != nil {
+		if err := spelling.CheckURL(relay); err != nil {
 			return fmt.Errorf("%s is mistyped: %w", displayname.Quote(relay), err)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/status"
 )
@@ -18,7 +19,7 @@ func (r Relay) How() status.Installation {
 		return status.UserService
 	case service:
 		return status.SystemService
-	case config.InImage() || InContainer():
+	case container.Inside() || InContainer():
 		return status.Container
 	case r.Kind == Other && r.File == os.Getenv(config.FileVariable) && !SystemdRuns():
 		return status.ByHand

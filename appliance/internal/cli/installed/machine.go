@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 )
 
@@ -112,7 +113,7 @@ func hasVolume() bool {
 	if !filepath.IsAbs(volume()) || SystemdRuns() {
 		return false
 	}
-	return InContainer() || config.InImage() || paths.Exists(Path("/.dockerenv")) || paths.Exists(Path("/run/.containerenv"))
+	return InContainer() || container.Inside() || paths.Exists(Path("/.dockerenv")) || paths.Exists(Path("/run/.containerenv"))
 }
 
 func volume() string { return config.Unquoted("HOLDMAIL_DATA", os.Getenv("HOLDMAIL_DATA")) }

@@ -14,7 +14,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 )
@@ -33,7 +33,7 @@ func Launch(ctx context.Context, page *localserver.Page, port uint16) (net.Liste
 	}
 	host := l.Addr().String()
 	fmt.Printf("%s\n\nThe link works once, within ten minutes. The page stays open until you press Ctrl-C, or until it has been out of sight for a day.\n", page.Link(host))
-	if config.ContainerNetworks() != nil {
+	if container.Networks() != nil {
 		cli.Warn("the page is on the container's own loopback: to open it, run this command in a container with the host's network (docs/docker.md)")
 	} else if err := openBrowser(page, host); errors.Is(err, errNoBrowser) && port == 0 {
 		printTunnel(l.Addr().(*net.TCPAddr).Port)

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
@@ -97,7 +98,7 @@ Give the code to the relay. On the relay's machine, run:
 	}
 	fmt.Fprintln(os.Stderr)
 	program, start, target := cli.ProgramName(), "pull", "3000"
-	if config.ContainerNetworks() != nil {
+	if container.Networks() != nil {
 		target = "http://app:3000" // a port alone is on the container's own loopback
 	}
 	if service.IsAvailable() {

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
@@ -110,7 +110,7 @@ func (s hookSet) Validate() error {
 	if len(s.given()) == 0 && len(s.Unset) == 0 && s.Relay == "" && s.SecretFile == "" {
 		return errors.New("want an option to change, such as --timeout 10m, or --unset and the name of an option")
 	}
-	if err := config.CheckURL(s.Relay); err != nil && s.Relay != "" {
+	if err := spelling.CheckURL(s.Relay); err != nil && s.Relay != "" {
 		return fmt.Errorf("--relay: want a URL such as https://relay.example: %w", err)
 	}
 	_, err := s.unset(pull.Hook{})

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/home"
@@ -63,7 +63,7 @@ func (n hookNew) Validate() error {
 	if n.SecretFile != "" && n.Verify == "" {
 		return errSecretWithoutSender
 	}
-	if err := config.CheckURL(n.Relay); err != nil && n.Relay != "" && n.Relay != os.Getenv("HOLDMAIL_PULL_RELAY") && !n.Gives("HOLDMAIL_PULL_RELAY", n.Relay) {
+	if err := spelling.CheckURL(n.Relay); err != nil && n.Relay != "" && n.Relay != os.Getenv("HOLDMAIL_PULL_RELAY") && !n.Gives("HOLDMAIL_PULL_RELAY", n.Relay) {
 		return fmt.Errorf("--relay: want a URL such as https://relay.example: %w", err) // a mistyped setting only gets a warning
 	}
 	return nil

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/home/hookfile"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -118,7 +118,7 @@ func (s hookSecret) withSender(h pull.Hook) (pull.Hook, error) {
 	if err := h.Set("verify", sender); err != nil {
 		return h, fmt.Errorf("--verify: %w", err)
 	}
-	if err := config.CheckURL(s.Relay); err != nil && s.Relay != "" {
+	if err := spelling.CheckURL(s.Relay); err != nil && s.Relay != "" {
 		return h, fmt.Errorf("--relay: want a URL such as https://relay.example: %w", err)
 	}
 	if err := checkLine(h); err != nil {

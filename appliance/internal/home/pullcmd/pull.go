@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/orphans"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/home"
 	"github.com/holdmail/holdmail/appliance/internal/home/hookfile"
@@ -64,7 +65,7 @@ type logAge struct {
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (a *logAge) UnmarshalText(text []byte) error {
-	age, ambiguous := config.UnambiguousAge(string(text))
+	age, ambiguous := spelling.UnambiguousAge(string(text))
 	a.ambiguous = ambiguous
 	return a.days.UnmarshalText([]byte(age))
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 )
@@ -130,7 +131,7 @@ func (f *settingsFile) take(e config.Entry) {
 }
 
 func (f *settingsFile) checkValue(e config.Entry) error {
-	if _, err := config.UnambiguousAge(e.Value); err != nil && e.Name == LogDaysVariable {
+	if _, err := spelling.UnambiguousAge(e.Value); err != nil && e.Name == LogDaysVariable {
 		f.note(f.errorAt(e, fmt.Errorf("%w; until then it counts as months", err)), false)
 	}
 	flag := f.flags[e.Name]
@@ -140,7 +141,7 @@ func (f *settingsFile) checkValue(e config.Entry) error {
 	case config.IsSecretURL(e.Name):
 		return f.errorAt(e, CheckAlertURL(e.Value))
 	case e.Name == RelayVariable, e.Name == ownPrefix+"TO" && !strings.HasPrefix(e.Value, "exec:"):
-		if err := config.CheckURL(cli.CompleteOnion(e.Value)); err != nil {
+		if err := spelling.CheckURL(cli.CompleteOnion(e.Value)); err != nil {
 			f.note(f.errorAt(e, fmt.Errorf("the URL is mistyped: %w", err)), false)
 		}
 	case flag != nil:
@@ -174,7 +175,7 @@ func (f *settingsFile) gives(variable, value string) bool {
 // CheckAlertURL returns an error that does not quote the URL, which is a secret.
 func CheckAlertURL(text string) error {
 	u, err := url.Parse(text)
-	if text != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || config.CheckURL(text) != nil) {
+	if text != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || spelling.CheckURL(text) != nil) {
 		return errors.New("want an http or https URL, such as https://ntfy.sh/a-secret-topic")
 	}
 	return nil

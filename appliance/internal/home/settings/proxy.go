@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 )
 
 // isProxy reports whether a variable names a proxy.
@@ -59,7 +60,7 @@ func checkProxy(name, value string) error {
 
 // CheckSocks returns an error unless address is a host and a port.
 func CheckSocks(address string) error {
-	if err := config.CheckHostPort(address); err != nil {
+	if err := spelling.CheckHostPort(address); err != nil {
 		return fmt.Errorf("want a host and a port for the SOCKS proxy, such as 127.0.0.1:9050: %w", err)
 	}
 	return nil
@@ -78,7 +79,7 @@ func checkProxyURL(text string) error {
 	case strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "":
 		return errors.New("something follows its host and port")
 	}
-	return config.CheckHostPort(net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "80")))
+	return spelling.CheckHostPort(net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "80")))
 }
 
 // useProxyForAll makes ALL_PROXY, which Go does not know, the default of HTTPS_PROXY. That is what it means to curl.

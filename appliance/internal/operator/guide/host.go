@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/client"
-	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
@@ -83,7 +83,7 @@ func (h host) State(ctx context.Context) (s state, err error) {
 	s.userName = h.user.name
 	s.identity, s.identityErr = h.user.identity()
 	s.earlier = h.user.earlierIdentities()
-	s.inContainer, s.containerNetworks = h.relay.How() == status.Container, config.ContainerNetworks()
+	s.inContainer, s.containerNetworks = h.relay.How() == status.Container, container.Networks()
 	s.hasTimer = h.relay.Kind == installed.OfSystem && h.relay.HasService()
 	s.nightly, _ = recovery.ReadNightly() // setup --backups reports a damaged file
 	s.freeBytes = -1                      // unknown

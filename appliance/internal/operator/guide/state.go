@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
@@ -141,7 +142,7 @@ func (s state) given(name string) (value string) {
 // and the limits from there.
 func (s *state) addOutsideSettings(inForce []control.Setting) {
 	parse := func(text, bareUnit string) time.Duration {
-		text, _ = config.UnambiguousAge(text) // the relay takes months
+		text, _ = spelling.UnambiguousAge(text) // the relay takes months
 		var d config.Duration
 		if d.UnmarshalText([]byte(text)) != nil {
 			_ = d.UnmarshalText([]byte(text + bareUnit)) // the relay has accepted it

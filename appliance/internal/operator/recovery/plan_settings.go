@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 )
@@ -109,7 +110,7 @@ func (p *planner) objection(name, value string) string {
 		return ""
 	case name == "HOLDMAIL_CONTROL_GROUP" || name == "HOLDMAIL_ONION_GROUP":
 		return "groups differ between machines"
-	case name == "ARCHON_BIND_ADDRESS" && config.ContainerNetworks() != nil && !net.ParseIP(value).IsUnspecified():
+	case name == "ARCHON_BIND_ADDRESS" && container.Networks() != nil && !net.ParseIP(value).IsUnspecified():
 		return "a container has other addresses; docs/docker.md shows the ports and the trusted proxies for a proxy on the host"
 	case isSocket(name, value) && !p.mayListenAt(value):
 		return "its socket is outside the relay's folders"

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
@@ -36,7 +37,7 @@ func settingsOfRunning(ctx context.Context, s relaycli.RelaySocket, socket strin
 func monthsOutside(running control.Settings) (all []doctor.Finding) {
 	for _, s := range running.Values {
 		isOutside := s.From == config.FromFlag || s.From == config.FromEnvironment
-		if _, ambiguous := config.UnambiguousAge(s.Value); ambiguous == nil || !isOutside {
+		if _, ambiguous := spelling.UnambiguousAge(s.Value); ambiguous == nil || !isOutside {
 			continue
 		}
 		if err := config.CheckEntered(s.Name, s.Value); err != nil { // a timeout keeps its minutes

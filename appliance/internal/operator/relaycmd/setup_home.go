@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/home"
@@ -43,7 +44,7 @@ func AddHome(ctx context.Context, relay installed.Relay, code string) error {
 	running, _ := relaycli.AskRelay(ctx, relay.WithoutCallerEnv().Sockets(), control.Status) // the settings name an address too
 	address := terminal.Text(strings.TrimSuffix(cmp.Or(relaycli.ForSenders(after, running).URL, after.LocalURL()), after.BasePath))
 	switch {
-	case after.Endpoint() == "" && config.ContainerNetworks() != nil:
+	case after.Endpoint() == "" && container.Networks() != nil:
 		fmt.Println("a home computer on another machine needs an address of the relay with HTTPS or Tor: see docs/docker.md")
 	case setup.IsConch():
 		fmt.Println("give Conch this address of the relay:", address)

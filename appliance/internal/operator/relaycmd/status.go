@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
@@ -153,7 +153,7 @@ func (p Page) Run(ctx context.Context) error {
 	if err != nil {
 		host = "HOST"
 	}
-	if config.ContainerNetworks() != nil && !filepath.IsAbs(link.Listen) {
+	if container.Networks() != nil && !filepath.IsAbs(link.Listen) {
 		host, link.Listen = "HOST", u.Host
 		p.warnUnlessPublished(ctx)
 	}

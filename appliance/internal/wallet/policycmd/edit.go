@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/client"
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/simple"
 	"github.com/holdmail/holdmail/appliance/policy"
@@ -170,7 +170,7 @@ func (a account) emptyPolicy() policy.Policy {
 // find returns the service of another relay for a type of step.
 func (f policyFlags) find(ctx context.Context, a account, name, step string) (policy.Target, error) {
 	address := name
-	typo := config.CheckURL(name)
+	typo := spelling.CheckURL(name)
 	if strings.HasPrefix(name, "did:") {
 		address = "https://relay.invalid"    // not called: the DID says where its document is
 		bare, _, _ := strings.Cut(name, "#") // A service has its id after the DID.

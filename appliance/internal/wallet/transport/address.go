@@ -10,8 +10,8 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/onion"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -53,7 +53,7 @@ func withScheme(typed string) string {
 // ParseRelay parses the address of a relay as a person types it.
 func ParseRelay(typed string) (safehttp.Endpoint, error) {
 	typed = withScheme(strings.TrimSpace(typed))
-	if err := config.CheckURL(typed); err != nil {
+	if err := spelling.CheckURL(typed); err != nil {
 		return safehttp.Endpoint{}, fmt.Errorf("want a URL such as https://relay.example, or an onion name: %w", err)
 	}
 	e, err := safehttp.ParseEndpoint(typed)
