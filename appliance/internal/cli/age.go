@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
+	"github.com/holdmail/holdmail/appliance/internal/cli/flagtype"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -23,7 +23,7 @@ func (a *Age) UnmarshalText(text []byte) error {
 	if _, err := spelling.UnambiguousAge(string(text)); err != nil {
 		return err
 	}
-	if err := (*config.Duration)(a).UnmarshalText(text); err != nil {
+	if err := (*flagtype.Duration)(a).UnmarshalText(text); err != nil {
 		return withDays(err, string(text))
 	}
 	if *a <= 0 {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
+	"github.com/holdmail/holdmail/appliance/internal/cli/flagtype"
 )
 
 // ErrEncoding means that a word of the command line is in another encoding.
@@ -35,7 +35,7 @@ func (switchMapper) IsBool() bool { return true }
 
 // Decode implements kong.Mapper.
 func (switchMapper) Decode(from *kong.DecodeContext, target reflect.Value) error {
-	on := config.Switch(true)
+	on := flagtype.Switch(true)
 	if from.Scan.Peek().Type == kong.FlagValueToken {
 		text := from.Scan.Pop().String()
 		if text == "" && len(from.Value.Tag.Envs) > 0 { // an empty variable counts as not set

@@ -22,9 +22,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/cli/flagtype"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/keyfile"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/homedoctor"
@@ -83,7 +83,7 @@ type maxAge time.Duration
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (a *maxAge) UnmarshalText(text []byte) error {
-	var d config.Duration
+	var d flagtype.Duration
 	if err := d.UnmarshalText(text); err != nil {
 		return err
 	}

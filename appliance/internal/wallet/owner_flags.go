@@ -10,20 +10,20 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/client/pickup"
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/cli/flagtype"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 )
 
 // OwnerFlags are the flags of all commands that read the mailbox of an identity.
 type OwnerFlags struct {
 	cli.RelayFlags
-	Identity    string      `placeholder:"FILE" help:"Identity file; the default is ${folder}identity.json."`
-	Audience    *string     `placeholder:"URL" relay:"" help:"Public URL of the relay. Your proof of identity is then valid only there, and the command fails if another relay answers."`
-	Archive     bool        `help:"Use the archive at the relay instead of the mailbox."`
-	OlderThan   cli.Age     `placeholder:"AGE" help:"Only messages that arrived longer ago than this, such as 12h or 7d."`
-	MaxAnswer   config.Size `placeholder:"SIZE" default:"64mb" help:"Size limit of the relay's answer; the default is ${default}. For mailbox show, the limit applies to each message."`
-	MaxMessages int         `placeholder:"NUMBER" default:"${maxMessages=10000}" help:"How many messages to accept at once; the default is ${default}. It stops a hostile relay from sending messages endlessly."`
+	Identity    string        `placeholder:"FILE" help:"Identity file; the default is ${folder}identity.json."`
+	Audience    *string       `placeholder:"URL" relay:"" help:"Public URL of the relay. Your proof of identity is then valid only there, and the command fails if another relay answers."`
+	Archive     bool          `help:"Use the archive at the relay instead of the mailbox."`
+	OlderThan   cli.Age       `placeholder:"AGE" help:"Only messages that arrived longer ago than this, such as 12h or 7d."`
+	MaxAnswer   flagtype.Size `placeholder:"SIZE" default:"64mb" help:"Size limit of the relay's answer; the default is ${default}. For mailbox show, the limit applies to each message."`
+	MaxMessages int           `placeholder:"NUMBER" default:"${maxMessages=10000}" help:"How many messages to accept at once; the default is ${default}. It stops a hostile relay from sending messages endlessly."`
 }
 
 // Validate returns an error for a flag with a wrong value.

@@ -15,9 +15,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/cli/flagtype"
 	"github.com/holdmail/holdmail/appliance/internal/home"
 	"github.com/holdmail/holdmail/appliance/internal/home/deliverylog"
 	"github.com/holdmail/holdmail/appliance/internal/home/hookfile"
@@ -34,11 +34,11 @@ import (
 // hookLog prints what became of deliveries.
 type hookLog struct {
 	deliverylog.Flags
-	Name   string          `arg:"" optional:"" help:"Name of a hook; the default is all hooks."`
-	Failed bool            `help:"Show only deliveries that have failed, whether pull still retries them or not."`
-	Since  config.Duration `placeholder:"2h" help:"Show only deliveries that the relay received within this period."`
-	Follow bool            `short:"f" help:"Print each new result as it arrives, until Ctrl-C."`
-	JSON   bool            `name:"json" help:"Print a line of JSON for each delivery."`
+	Name   string            `arg:"" optional:"" help:"Name of a hook; the default is all hooks."`
+	Failed bool              `help:"Show only deliveries that have failed, whether pull still retries them or not."`
+	Since  flagtype.Duration `placeholder:"2h" help:"Show only deliveries that the relay received within this period."`
+	Follow bool              `short:"f" help:"Print each new result as it arrives, until Ctrl-C."`
+	JSON   bool              `name:"json" help:"Print a line of JSON for each delivery."`
 }
 
 // Run prints the oldest delivery first.
@@ -142,7 +142,7 @@ func (l hookLog) printer(out io.Writer) func(journal.Entry) error {
 }
 
 // since returns the time before a duration, or zero for 0.
-func since(d config.Duration) time.Time {
+func since(d flagtype.Duration) time.Time {
 	if d == 0 {
 		return time.Time{}
 	}
@@ -152,11 +152,11 @@ func since(d config.Duration) time.Time {
 // hookReplay hands deliveries over again.
 type hookReplay struct {
 	deliverylog.Flags
-	IDs    []string        `arg:"" optional:"" name:"id" help:"Numbers of deliveries in the column ID of hook log. The values of their header Holdmail-Delivery-Id work too."`
-	Failed bool            `help:"Replay each event that has failed, once even if it was sent several times. To replay one that is skipped, superseded or dropped, name its id instead."`
-	Since  config.Duration `placeholder:"2h" help:"Replay each event that the relay received within this period; with --failed, only the failed ones."`
-	Hook   string          `placeholder:"NAME" help:"With --failed or --since, replay only deliveries of this hook."`
-	To     string          `placeholder:"PROGRAM" help:"Send the deliveries to this script, port or URL instead of the hook's program. A password may be masked, as in hook log."`
+	IDs    []string          `arg:"" optional:"" name:"id" help:"Numbers of deliveries in the column ID of hook log. The values of their header Holdmail-Delivery-Id work too."`
+	Failed bool              `help:"Replay each event that has failed, once even if it was sent several times. To replay one that is skipped, superseded or dropped, name its id instead."`
+	Since  flagtype.Duration `placeholder:"2h" help:"Replay each event that the relay received within this period; with --failed, only the failed ones."`
+	Hook   string            `placeholder:"NAME" help:"With --failed or --since, replay only deliveries of this hook."`
+	To     string            `placeholder:"PROGRAM" help:"Send the deliveries to this script, port or URL instead of the hook's program. A password may be masked, as in hook log."`
 }
 
 func (r hookReplay) Validate() error {

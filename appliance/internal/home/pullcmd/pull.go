@@ -19,6 +19,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/orphans"
 	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/cli/flagtype"
 	"github.com/holdmail/holdmail/appliance/internal/home"
 	"github.com/holdmail/holdmail/appliance/internal/home/hookfile"
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
@@ -34,24 +35,24 @@ import (
 type Pull struct {
 	home.Flags
 	targetFlags
-	Timeout   timeLimit       `placeholder:"DURATION" env:"HOLDMAIL_PULL_TIMEOUT" help:"How long a program may take for one request, unless its hook has a --timeout. The default is 1h for a script, and 60s for a URL or a hook with --max-age."`
-	TryFor    config.Duration `default:"1h" env:"HOLDMAIL_PULL_TRY_FOR" help:"How long to retry a delivery while its program fails, or answers with a status such as 404 or 500; the default is ${default}. After that the delivery stays in the log for holdmail hook replay. 0 means no retries."`
-	LogMax    config.Size     `placeholder:"SIZE" default:"256mb" env:"HOLDMAIL_PULL_LOG_MAX" help:"Maximum size of the log of deliveries; the default is ${default}. Deliveries that have failed are removed last, and those that wait for a program never."`
-	LogDays   logAge          `placeholder:"DAYS" default:"7" env:"HOLDMAIL_PULL_LOG_DAYS" help:"How long a delivery stays in the log, in days or as a duration; the default is ${default}."`
-	LedgerMax config.Size     `placeholder:"SIZE" default:"32mb" env:"HOLDMAIL_PULL_LEDGER_MAX" help:"Maximum size of the ledger, which remembers the deliveries that a program has had, so that none runs twice. Each takes about 130 bytes; the default is ${default}."`
-	AlertURL  string          `placeholder:"URL" env:"HOLDMAIL_ALERT_URL" help:"URL that gets a POST for each problem that holdmail doctor home finds, such as an ntfy topic. Keep this URL secret."`
-	Once      bool            `help:"Fetch what waits at the relay, pass it to the programs, and exit."`
-	Offline   bool            `hidden:"" help:"Only hand over what waits on this computer."`
+	Timeout   timeLimit         `placeholder:"DURATION" env:"HOLDMAIL_PULL_TIMEOUT" help:"How long a program may take for one request, unless its hook has a --timeout. The default is 1h for a script, and 60s for a URL or a hook with --max-age."`
+	TryFor    flagtype.Duration `default:"1h" env:"HOLDMAIL_PULL_TRY_FOR" help:"How long to retry a delivery while its program fails, or answers with a status such as 404 or 500; the default is ${default}. After that the delivery stays in the log for holdmail hook replay. 0 means no retries."`
+	LogMax    flagtype.Size     `placeholder:"SIZE" default:"256mb" env:"HOLDMAIL_PULL_LOG_MAX" help:"Maximum size of the log of deliveries; the default is ${default}. Deliveries that have failed are removed last, and those that wait for a program never."`
+	LogDays   logAge            `placeholder:"DAYS" default:"7" env:"HOLDMAIL_PULL_LOG_DAYS" help:"How long a delivery stays in the log, in days or as a duration; the default is ${default}."`
+	LedgerMax flagtype.Size     `placeholder:"SIZE" default:"32mb" env:"HOLDMAIL_PULL_LEDGER_MAX" help:"Maximum size of the ledger, which remembers the deliveries that a program has had, so that none runs twice. Each takes about 130 bytes; the default is ${default}."`
+	AlertURL  string            `placeholder:"URL" env:"HOLDMAIL_ALERT_URL" help:"URL that gets a POST for each problem that holdmail doctor home finds, such as an ntfy topic. Keep this URL secret."`
+	Once      bool              `help:"Fetch what waits at the relay, pass it to the programs, and exit."`
+	Offline   bool              `hidden:"" help:"Only hand over what waits on this computer."`
 
 	only []uint64 // is as in pull.Pull
 }
 
 // timeLimit is the value of --timeout. It is 0 only if the owner has not set it.
-type timeLimit config.Duration
+type timeLimit flagtype.Duration
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (l *timeLimit) UnmarshalText(text []byte) error {
-	if err := (*config.Duration)(l).UnmarshalText(text); err != nil || *l > 0 {
+	if err := (*flagtype.Duration)(l).UnmarshalText(text); err != nil || *l > 0 {
 		return err
 	}
 	return errors.New("want a duration above 0, such as 60s")
@@ -59,7 +60,7 @@ func (l *timeLimit) UnmarshalText(text []byte) error {
 
 // logAge is the value of --log-days. An m that may mean months counts as months, so that a service with that setting starts.
 type logAge struct {
-	days      config.Days
+	days      flagtype.Days
 	ambiguous error // why the command line may not have the value
 }
 
@@ -78,7 +79,7 @@ func (c Pull) Validate() error {
 		return errors.New("--log-max: want at least 1048576 bytes")
 	case c.LogDays.ambiguous != nil && c.Typed(settings.LogDaysVariable):
 		return fmt.Errorf("--log-days: %w", c.LogDays.ambiguous)
-	case c.LogDays.days <= 0 || c.LogDays.days > config.Days(3650*24*time.Hour):
+	case c.LogDays.days <= 0 || c.LogDays.days > flagtype.Days(3650*24*time.Hour):
 		return errors.New("--log-days: want a duration above 0 and up to 3650 days")
 	case c.LedgerMax < 64<<10:
 		return errors.New("--ledger-max: want at least 65536 bytes")

@@ -10,6 +10,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
+	"github.com/holdmail/holdmail/appliance/internal/cli/flagtype"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
@@ -143,7 +144,7 @@ func (s state) given(name string) (value string) {
 func (s *state) addOutsideSettings(inForce []control.Setting) {
 	parse := func(text, bareUnit string) time.Duration {
 		text, _ = spelling.UnambiguousAge(text) // the relay takes months
-		var d config.Duration
+		var d flagtype.Duration
 		if d.UnmarshalText([]byte(text)) != nil {
 			_ = d.UnmarshalText([]byte(text + bareUnit)) // the relay has accepted it
 		}
@@ -165,7 +166,7 @@ func (s *state) addOutsideSettings(inForce []control.Setting) {
 			s.MessageTTL = parse(v.Value, "ms")
 		}
 		if limit := limits[v.Name]; limit != nil {
-			_ = (*config.Size)(limit).UnmarshalText([]byte(v.Value)) // the relay has accepted it
+			_ = (*flagtype.Size)(limit).UnmarshalText([]byte(v.Value)) // the relay has accepted it
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/cli/flagtype"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
@@ -128,7 +129,7 @@ type configSet struct {
 }
 
 // Help is shown below the summary of the command.
-func (configSet) Help() string { return config.Spellings }
+func (configSet) Help() string { return flagtype.Spellings }
 
 // Run changes all settings or none.
 func (c configSet) Run(ctx context.Context) error {

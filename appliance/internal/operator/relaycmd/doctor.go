@@ -20,6 +20,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/hang"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/cli/flagtype"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/home/homecmd"
@@ -196,7 +197,7 @@ func withTor(ctx context.Context, socket string, t *status.Tor, found []doctor.F
 	if t == nil || t.Name == "" && !t.HidesIP {
 		return found, nil
 	}
-	circuits := config.Switch(true)
+	circuits := flagtype.Switch(true)
 	running, _ := control.InForce(ctx, socket) // the other checks go on without the settings
 	for _, s := range running.Values {
 		if s.Name == "HOLDMAIL_ONION_CIRCUITS" {

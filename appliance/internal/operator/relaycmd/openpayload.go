@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/cli/flagtype"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
 )
@@ -83,14 +83,14 @@ func (l listPersonas) Run(ctx context.Context) error {
 
 // addPersona adds or renews a DNS persona.
 type addPersona struct {
-	Name string      `arg:"" name:"name" help:"The domain name, such as example.com."`
-	DID  string      `arg:"" name:"did" did:"" help:"The DID that operates the persona."`
-	Days config.Days `default:"365" placeholder:"DAYS" help:"Days until the persona expires, or a duration such as 52w. The default is ${default}."`
+	Name string        `arg:"" name:"name" help:"The domain name, such as example.com."`
+	DID  string        `arg:"" name:"did" did:"" help:"The DID that operates the persona."`
+	Days flagtype.Days `default:"365" placeholder:"DAYS" help:"Days until the persona expires, or a duration such as 52w. The default is ${default}."`
 	relaycli.RelaySocket
 }
 
 // personaDay is the unit in which the directory counts the lifetime of a persona.
-const personaDay = config.Days(24 * time.Hour)
+const personaDay = flagtype.Days(24 * time.Hour)
 
 // Validate rejects a fraction of a day, and a malformed DID.
 func (a addPersona) Validate() error {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/cli/flagtype"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
@@ -57,7 +58,7 @@ func withWayOut(ctx context.Context, relay installed.Relay, c config.Config) con
 		if field := fields[s.Name]; field != nil {
 			*field = s.Value
 		}
-		var hide config.Switch
+		var hide flagtype.Switch
 		if s.Name == "HOLDMAIL_HIDE_IP" && hide.UnmarshalText([]byte(s.Value)) == nil {
 			c.ShowIP = !bool(hide)
 		}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/cli/flagtype"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
@@ -32,7 +33,7 @@ type Serve struct {
 }
 
 // Help is shown below the summary of the command.
-func (Serve) Help() string { return config.Spellings }
+func (Serve) Help() string { return flagtype.Spellings }
 
 // Run serves until ctx ends. After an error, systemctl status shows the reason.
 func (s Serve) Run(ctx context.Context, version cli.Version) error {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/cli/flagtype"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/operator/localtor"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
@@ -28,8 +29,8 @@ type Setup struct {
 	Torrc      string `default:"${torrc}" placeholder:"FILE" help:"Configuration file of Tor; the default is ${default}."`
 	ServiceDir string `placeholder:"FOLDER" help:"Folder for the key of the address; the default is the one in use, or /var/lib/tor/holdmail."`
 	relaycli.ServiceSettings
-	Socks string         `placeholder:"HOST:PORT" help:"Address of Tor's SOCKS proxy, which --write saves in the settings. By default it comes from the settings or from Tor, or is 127.0.0.1:9050."`
-	Wait  config.Seconds `default:"180" placeholder:"SECONDS" help:"How long to wait for Tor to create the address, and again to publish it; the default is ${default}."`
+	Socks string           `placeholder:"HOST:PORT" help:"Address of Tor's SOCKS proxy, which --write saves in the settings. By default it comes from the settings or from Tor, or is 127.0.0.1:9050."`
+	Wait  flagtype.Seconds `default:"180" placeholder:"SECONDS" help:"How long to wait for Tor to create the address, and again to publish it; the default is ${default}."`
 }
 
 // Validate rejects a --wait outside 1 to 3600 seconds, and a --socks that the relay would reject.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/pickup"
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/cli/flagtype"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 )
@@ -23,10 +23,10 @@ import (
 // Fetch fetches the mail of an identity.
 type Fetch struct {
 	wallet.OwnerFlags
-	Relay []string       `sep:"none" placeholder:"URL" relay:"" help:"URL of a relay. Repeat the flag to fetch from several relays at once. The default is the list of \"holdmail identity relays\"."`
-	Out   string         `placeholder:"FOLDER" help:"Save each message as a file in this folder, and print its path. Without this flag, each message is printed as a line of JSON; at a terminal it is also saved for \"holdmail read\"."`
-	Keep  bool           `help:"Leave the messages at the relay."`
-	Wait  config.Seconds `placeholder:"SECONDS" help:"How long to wait for a message if the mailbox is empty, up to 60s; the default is 0."`
+	Relay []string         `sep:"none" placeholder:"URL" relay:"" help:"URL of a relay. Repeat the flag to fetch from several relays at once. The default is the list of \"holdmail identity relays\"."`
+	Out   string           `placeholder:"FOLDER" help:"Save each message as a file in this folder, and print its path. Without this flag, each message is printed as a line of JSON; at a terminal it is also saved for \"holdmail read\"."`
+	Keep  bool             `help:"Leave the messages at the relay."`
+	Wait  flagtype.Seconds `placeholder:"SECONDS" help:"How long to wait for a message if the mailbox is empty, up to 60s; the default is 0."`
 }
 
 const maxWait = 60 // seconds

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/cli/flagtype"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
@@ -46,12 +46,12 @@ type Screen interface {
 
 // FetchFlags are the flags of read and inbox.
 type FetchFlags struct {
-	Offline   bool        `help:"Do not use the network; show only what is on this computer."`
-	Keep      bool        `help:"Leave all messages at the relay. Each is new only once."`
-	Archive   bool        `help:"Read the copies in your archive at the relay instead of your mailbox, and remove nothing; see \"holdmail policy archive\"."`
-	LookUp    bool        `help:"Also open messages that need a key from the sender's web server, as those from a did:web do. That server learns your IP address."`
-	Relay     []string    `sep:"none" placeholder:"URL" relay:"" help:"URL of a relay. Repeat the flag for several. The default is the list of \"holdmail identity relays\"."`
-	MaxAnswer config.Size `placeholder:"SIZE" default:"64mb" help:"How much to download from a relay in one request; the default is ${default}. More mail takes several requests."`
+	Offline   bool          `help:"Do not use the network; show only what is on this computer."`
+	Keep      bool          `help:"Leave all messages at the relay. Each is new only once."`
+	Archive   bool          `help:"Read the copies in your archive at the relay instead of your mailbox, and remove nothing; see \"holdmail policy archive\"."`
+	LookUp    bool          `help:"Also open messages that need a key from the sender's web server, as those from a did:web do. That server learns your IP address."`
+	Relay     []string      `sep:"none" placeholder:"URL" relay:"" help:"URL of a relay. Repeat the flag for several. The default is the list of \"holdmail identity relays\"."`
+	MaxAnswer flagtype.Size `placeholder:"SIZE" default:"64mb" help:"How much to download from a relay in one request; the default is ${default}. More mail takes several requests."`
 	wallet.CorrespondentFlags
 }
 

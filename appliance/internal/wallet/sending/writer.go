@@ -16,12 +16,12 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
+	"github.com/holdmail/holdmail/appliance/internal/cli/flagtype"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
@@ -56,9 +56,9 @@ func (f LetterFlags) Validate() error {
 
 // DeliveryFlags are the flags of all commands that send letters.
 type DeliveryFlags struct {
-	NoCopy bool           `env:"HOLDMAIL_SEND_NO_COPY" help:"Keep no copy of the message for \"holdmail read NAME\"."`
-	Via    string         `placeholder:"URL" help:"Have your own relay, at this URL, pass the message on to the recipient's relay."`
-	Retry  config.Seconds `default:"10" placeholder:"SECONDS" help:"How many seconds to keep trying if the recipient's relay is down or busy; the default is ${default}. After that, the message waits in the outbox. A try that is under way may finish."`
+	NoCopy bool             `env:"HOLDMAIL_SEND_NO_COPY" help:"Keep no copy of the message for \"holdmail read NAME\"."`
+	Via    string           `placeholder:"URL" help:"Have your own relay, at this URL, pass the message on to the recipient's relay."`
+	Retry  flagtype.Seconds `default:"10" placeholder:"SECONDS" help:"How many seconds to keep trying if the recipient's relay is down or busy; the default is ${default}. After that, the message waits in the outbox. A try that is under way may finish."`
 	wallet.CorrespondentFlags
 }
 

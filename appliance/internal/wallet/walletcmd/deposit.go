@@ -9,8 +9,8 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/cli/flagtype"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
 	"github.com/holdmail/holdmail/appliance/policy"
@@ -32,11 +32,11 @@ type ttl time.Duration
 func (t *ttl) UnmarshalText(text []byte) error {
 	d, err := policy.ParseTTL(string(text))
 	if err != nil {
-		var s config.Seconds
+		var s flagtype.Seconds
 		if err := s.UnmarshalText(text); err != nil {
 			return err
 		}
-		if s > 0 && s <= math.MaxInt64/config.Seconds(time.Second) {
+		if s > 0 && s <= math.MaxInt64/flagtype.Seconds(time.Second) {
 			d, err = time.Duration(s)*time.Second, nil
 		}
 	}
