@@ -124,6 +124,12 @@ type DeadLetters struct {
 	Unlisted bool `json:"unlisted,omitempty"`
 }
 
+// Dead letters with more than maxReasons reasons are counted together, as otherReasons.
+const (
+	maxReasons   = 64
+	otherReasons = "other reasons"
+)
+
 // didPattern matches a DID in a reason, with the colon in front of it.
 var didPattern = lazy.Regexp(`(:? )?\bdid:[^\s;]+`)
 
@@ -150,7 +156,7 @@ func (r *Routes) AddDeadLetters(more DeadLetters) {
 	same := func(d DeadLetters) bool { return d.Reason == reason }
 	i := slices.IndexFunc(r.DeadLetters, same)
 	if i < 0 && len(r.DeadLetters) >= maxReasons {
-		reason = others.text
+		reason = otherReasons
 		i = slices.IndexFunc(r.DeadLetters, same)
 	}
 	if i < 0 {

@@ -26,7 +26,7 @@ func TestTooManyReasonsOfDeadLettersAreCountedTogether(t *testing.T) {
 	for i := range 10 * maxReasons {
 		s.AddDeadLetter(fmt.Sprint("reason ", i), time.Time{})
 	}
-	if n := len(s.DeadLetters); n != maxReasons+1 || s.DeadLetters[maxReasons] != (DeadLetters{Reason: others.text, Count: 9 * maxReasons}) {
+	if n := len(s.DeadLetters); n != maxReasons+1 || s.DeadLetters[maxReasons] != (DeadLetters{Reason: otherReasons, Count: 9 * maxReasons}) {
 		t.Errorf("%d reasons, the last is %+v", n, s.DeadLetters[n-1])
 	}
 }

@@ -1,5 +1,4 @@
-// Package status defines the figures that a relay reports about itself, and counts those that no
-// other part of the relay counts.
+// Package status defines the figures that a relay reports about itself.
 //
 // The assembly fills the figures in when somebody asks for them. The package does not know where they
 // come from, nor what reads them. They contain no DID, except in Problem.Owners.

@@ -11,7 +11,7 @@ import (
 	"net/http"
 
 	"github.com/holdmail/holdmail/appliance/internal/network/source"
-	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/appliance/internal/relay/traffic"
 	"github.com/holdmail/holdmail/ratelimit"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
 )
@@ -25,8 +25,8 @@ type Info struct {
 	Source   source.Source
 	Memory   *membudget.Reservation // nil counts nothing
 	Receipt  *ratelimit.Receipt     // nil if the request was not charged
-	Refusals *status.Refusals       // counts the request if it is refused; nil counts nothing
-	Traffic  *status.Traffic        // counts the request if it is refused or deposits mail; nil counts nothing
+	Refusals *traffic.Refusals      // counts the request if it is refused; nil counts nothing
+	Traffic  *traffic.Counter       // counts the request if it is refused or deposits mail; nil counts nothing
 }
 
 // CountRefusal counts the request as refused with this status and this text for the client.

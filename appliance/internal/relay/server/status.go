@@ -22,6 +22,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
 	"github.com/holdmail/holdmail/appliance/internal/relay/owners"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server/addresses"
+	"github.com/holdmail/holdmail/appliance/internal/relay/traffic"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
@@ -31,9 +32,9 @@ import (
 // counters count what a relay reports about itself and no other part of it counts.
 type counters struct {
 	started  time.Time
-	refusals *status.Refusals
-	traffic  *status.Traffic
-	writes   *status.Writes
+	refusals *traffic.Refusals
+	traffic  *traffic.Counter
+	writes   *traffic.Writes
 	backups  *backupstate.Results
 }
 
@@ -42,11 +43,11 @@ func newCounters(c config.Config, log *slog.Logger) counters {
 	if engine.HasDataFolder(c) {
 		file = filepath.Join(c.DataFolder, "traffic.json")
 	}
-	traffic, err := status.OpenTraffic(file)
+	counter, err := traffic.Open(file)
 	if err != nil {
 		log.Warn("the charts of the status page start empty", "cause", err)
 	}
-	return counters{time.Now(), status.NewRefusals(), traffic, status.NewWrites(), &backupstate.Results{Folder: c.DataFolder}}
+	return counters{time.Now(), traffic.NewRefusals(), counter, traffic.NewWrites(), &backupstate.Results{Folder: c.DataFolder}}
 }
 
 // saveTraffic keeps the counts of the charts for the next run, until ctx ends.

@@ -59,6 +59,7 @@ var relayLayers = []string{
 	"deliver losses",
 	"listen mailbox",
 	"request auth owners subscription hookqueue receipts",
+	"traffic",
 }
 
 // A ban refuses imports that the rooms would allow. It does not apply if either package is in except.

@@ -13,7 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/footprint"
 	"github.com/holdmail/holdmail/appliance/internal/network/source"
 	"github.com/holdmail/holdmail/appliance/internal/relay/request"
-	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/appliance/internal/relay/traffic"
 )
 
 // from returns a handler for requests that a proxy passes on for the client named in the Host header.
@@ -222,8 +222,8 @@ func TestRefusalsAreDelayedWhileMoreThanHalfOfTheConnectionsAreOpen(t *testing.T
 }
 
 func TestRefusedRequestsAreCounted(t *testing.T) {
-	refusals := status.NewRefusals()
-	traffic, err := status.OpenTraffic("")
+	refusals := traffic.NewRefusals()
+	traffic, err := traffic.Open("")
 	if err != nil {
 		t.Fatal(err)
 	}

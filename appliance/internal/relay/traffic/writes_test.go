@@ -1,4 +1,4 @@
-package status
+package traffic
 
 import (
 	"context"
@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/status"
 )
 
 func TestWritesBeginAgainAtMidnight(t *testing.T) {
@@ -21,7 +23,7 @@ func TestWritesBeginAgainAtMidnight(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		go w.Run(ctx)
 		defer cancel()
-		if got := w.Today(); *got != (Written{100, started}) {
+		if got := w.Today(); *got != (status.Written{100, started}) {
 			t.Errorf("Today = %+v, want 100 bytes since %v", got, started)
 		}
 		tomorrow := midnight(started).AddDate(0, 0, 1)
@@ -33,7 +35,7 @@ func TestWritesBeginAgainAtMidnight(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
 		written.Store(170) // nobody has asked since midnight
-		if got := w.Today(); *got != (Written{20, tomorrow}) {
+		if got := w.Today(); *got != (status.Written{20, tomorrow}) {
 			t.Errorf("Today = %+v after midnight, want 20 bytes since %v", got, tomorrow)
 		}
 	})

@@ -1,4 +1,4 @@
-package status
+package traffic
 
 import (
 	"context"
@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/status"
 )
 
 // Writes measures how many bytes this process has written to its disks since midnight, because an SD
@@ -47,7 +49,7 @@ func midnight(now time.Time) time.Time {
 }
 
 // Today returns what was written today, or nil if the kernel does not count it.
-func (w *Writes) Today() *Written {
+func (w *Writes) Today() *status.Written {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	n, err := w.read()
@@ -57,7 +59,7 @@ func (w *Writes) Today() *Written {
 	if now := time.Now(); !midnight(w.since).Equal(midnight(now)) {
 		w.since, w.from = now, n
 	}
-	return &Written{Bytes: n - w.from, Since: w.since}
+	return &status.Written{Bytes: n - w.from, Since: w.since}
 }
 
 // readWritten returns how many bytes this process has caused to be written to disks.
@@ -72,10 +74,4 @@ func readWritten() (n int64, err error) {
 		}
 	}
 	return 0, errors.New("/proc/self/io does not contain write_bytes")
-}
-
-// Written is how much the relay has written to its disks today.
-type Written struct {
-	Bytes int64     `json:"bytes"`
-	Since time.Time `json:"since"` // midnight, or the start of the relay if that was later
 }

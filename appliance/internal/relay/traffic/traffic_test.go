@@ -1,4 +1,4 @@
-package status
+package traffic
 
 import (
 	"context"
@@ -11,11 +11,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/status"
 )
 
-func openTraffic(t testing.TB, path string) *Traffic {
+func openTraffic(t testing.TB, path string) *Counter {
 	t.Helper()
-	opened, err := OpenTraffic(path)
+	opened, err := Open(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +87,7 @@ func TestADamagedFileStartsTheTrafficAnew(t *testing.T) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		c, _ := OpenTraffic(path)
+		c, _ := Open(path)
 		c.Deposited()
 		if got := c.History(); got.Deposits[len(got.Deposits)-1] != 1 {
 			t.Errorf("%s: History = %+v, want the new deposit", text, got)
@@ -94,7 +96,7 @@ func TestADamagedFileStartsTheTrafficAnew(t *testing.T) {
 }
 
 func TestNoTrafficCountsNothing(t *testing.T) {
-	var c *Traffic
+	var c *Counter
 	c.Deposited()
 	c.Refused()
 }
@@ -102,9 +104,9 @@ func TestNoTrafficCountsNothing(t *testing.T) {
 func TestRefusalsLeaveTheFiguresAfterAnHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := NewRefusals()
-		want := func(want ...Refusal) {
+		want := func(want ...status.Refusal) {
 			t.Helper()
-			if got := r.LastHour(); !reflect.DeepEqual(got, append([]Refusal{}, want...)) {
+			if got := r.LastHour(); !reflect.DeepEqual(got, append([]status.Refusal{}, want...)) {
 				t.Errorf("after %v: %v, want %v", time.Since(r.start), got, want)
 			}
 		}
@@ -113,16 +115,16 @@ func TestRefusalsLeaveTheFiguresAfterAnHour(t *testing.T) {
 		time.Sleep(30 * time.Minute)
 		r.Count(401, "bad signature")
 		r.Count(401, "bad signature")
-		want(Refusal{401, "bad signature", 2}, Refusal{429, "mailbox full", 1})
+		want(status.Refusal{401, "bad signature", 2}, status.Refusal{429, "mailbox full", 1})
 		time.Sleep(29 * time.Minute)
 		r.Count(429, "mailbox full")
-		want(Refusal{401, "bad signature", 2}, Refusal{429, "mailbox full", 2})
+		want(status.Refusal{401, "bad signature", 2}, status.Refusal{429, "mailbox full", 2})
 		time.Sleep(time.Minute)
-		want(Refusal{401, "bad signature", 2}, Refusal{429, "mailbox full", 1})
+		want(status.Refusal{401, "bad signature", 2}, status.Refusal{429, "mailbox full", 1})
 		time.Sleep(3 * time.Hour)
 		want()
 		r.Count(429, "mailbox full")
-		want(Refusal{429, "mailbox full", 1})
+		want(status.Refusal{429, "mailbox full", 1})
 	})
 }
 
@@ -132,13 +134,13 @@ func TestTooManyReasonsAreCountedTogether(t *testing.T) {
 		for i := range 10 * maxReasons {
 			r.Count(400, fmt.Sprint("reason ", i))
 		}
-		if got := r.LastHour(); len(got) != maxReasons+1 || got[0] != (Refusal{0, others.text, 9 * maxReasons}) {
+		if got := r.LastHour(); len(got) != maxReasons+1 || got[0] != (status.Refusal{0, others.text, 9 * maxReasons}) {
 			t.Errorf("%d reasons, of which the first is %v", len(got), got[0])
 		}
 		// Reasons of the past make space for others.
 		time.Sleep(time.Hour)
 		r.Count(503, "the disk is full")
-		if got := r.LastHour(); !reflect.DeepEqual(got, []Refusal{{503, "the disk is full", 1}}) {
+		if got := r.LastHour(); !reflect.DeepEqual(got, []status.Refusal{{503, "the disk is full", 1}}) {
 			t.Errorf("an hour later: %v", got)
 		}
 	})
