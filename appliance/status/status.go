@@ -11,10 +11,10 @@ package status
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
@@ -88,7 +88,7 @@ type OpenPayload struct {
 
 // Summary returns the figures or the problem in one line.
 func (o OpenPayload) Summary() string {
-	return cmp.Or(o.Problem, fmt.Sprintf("%d of %d DIDs, %s of %s, %s in incomplete sets", o.DIDs, o.MaxDIDs, Size(o.Bytes), Size(o.MaxBytes), Size(o.StagedBytes)))
+	return cmp.Or(o.Problem, fmt.Sprintf("%d of %d DIDs, %s of %s, %s in incomplete sets", o.DIDs, o.MaxDIDs, spelling.SizeText(o.Bytes), spelling.SizeText(o.MaxBytes), spelling.SizeText(o.StagedBytes)))
 }
 
 // Webhooks are the deliveries that wait for a home computer, or for all of them.
@@ -185,19 +185,4 @@ func (a Access) Summary() string {
 		return "open: it keeps mail for everyone, because the list has * besides " + owners
 	}
 	return "open: it keeps mail for everyone"
-}
-
-// InTurn returns a function that calls collect for one caller at a time, so that many callers cannot slow
-// the relay. It returns an empty Snapshot if ctx ends before it is the caller's turn.
-func InTurn(collect func(context.Context) Snapshot) func(context.Context) Snapshot {
-	turn := make(chan struct{}, 1) // has an element while collect runs
-	return func(ctx context.Context) Snapshot {
-		select {
-		case turn <- struct{}{}:
-			defer func() { <-turn }()
-			return collect(ctx)
-		case <-ctx.Done():
-			return Snapshot{}
-		}
-	}
 }

@@ -3,6 +3,8 @@ package status
 import (
 	"fmt"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 )
 
 // Store is the mail that the relay keeps, and the file that it is in. The figures of the mail include
@@ -53,43 +55,13 @@ type PolicyRoom struct {
 	Ignored int `json:"ignored,omitempty"`
 }
 
-// Check is what a check of all mail has found.
-type Check struct {
-	Messages int64    `json:"messages"` // how many were read
-	Bytes    int64    `json:"bytes"`
-	Damaged  []string `json:"damaged"`
-	Others   []Count  `json:"others,omitempty"` // kinds of record besides the messages
-}
-
-// Count says how many records of one kind there are.
-type Count struct {
-	Name    string `json:"name"` // a plural noun for people to read
-	Records int64  `json:"records"`
-}
-
 // Summary returns how much mail there is, in one line. It begins with the problem, if there is one.
 func (s Store) Summary() string {
-	held := fmt.Sprintf("%d of %d messages, %s of %s", s.Messages, s.MaxMessages, Size(s.Bytes), Size(s.MaxBytes))
+	held := fmt.Sprintf("%d of %d messages, %s of %s", s.Messages, s.MaxMessages, spelling.SizeText(s.Bytes), spelling.SizeText(s.MaxBytes))
 	if s.Problem == "" {
 		return held
 	}
 	return s.Problem + "; " + held
-}
-
-// Size returns a number of bytes in the largest unit that fits, rounded down.
-func Size(bytes int64) string {
-	units := []string{"KiB", "MiB", "GiB", "TiB"}
-	if bytes < 1<<10 {
-		return fmt.Sprintf("%d bytes", bytes)
-	}
-	for bytes >= 1<<20 && len(units) > 1 {
-		bytes >>= 10
-		units = units[1:]
-	}
-	if bytes < 10<<10 {
-		return fmt.Sprintf("%d.%d %s", bytes>>10, bytes%(1<<10)*10>>10, units[0])
-	}
-	return fmt.Sprintf("%d %s", bytes>>10, units[0])
 }
 
 // Disk is the disk with the database file.

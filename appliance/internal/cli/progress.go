@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
-	"github.com/holdmail/holdmail/appliance/status"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 )
 
 // progress is a line on the terminal that shows a command's progress. Without a terminal it prints nothing.
@@ -198,13 +198,13 @@ func (t *transfer) String() string {
 	case doing != nil:
 		return fmt.Sprintf("%s: %s of %s", *doing, FileSize(moved), FileSize(t.size))
 	case !t.upload:
-		return "receiving: " + status.Size(moved)
+		return "receiving: " + spelling.SizeText(moved)
 	case moved == 0:
 		return "sending: connecting"
 	case t.size < 0:
-		return "sending: " + status.Size(moved)
+		return "sending: " + spelling.SizeText(moved)
 	case moved < t.size:
-		return fmt.Sprintf("sending: %s of %s", status.Size(moved), status.Size(t.size))
+		return fmt.Sprintf("sending: %s of %s", spelling.SizeText(moved), spelling.SizeText(t.size))
 	}
-	return fmt.Sprintf("sending: %s, waiting for the relay", status.Size(t.size))
+	return fmt.Sprintf("sending: %s, waiting for the relay", spelling.SizeText(t.size))
 }

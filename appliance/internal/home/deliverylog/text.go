@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
-	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
@@ -69,7 +69,7 @@ func (table Table) targetRow(e journal.Entry, t journal.Target) string {
 		last += fmt.Sprintf("  (in the place of %d older)", t.Superseded)
 	}
 	return fmt.Sprintf(deliveryRow, e.Received.Local().Format(time.Stamp), terminal.Line(e.Hook), table.typeColumn(e.Type), terminal.Line(e.Method),
-		terminal.Line(cmp.Or(e.Path, "/")), status.Size(e.Size), AnswerText(t), took(t), fmt.Sprint(t.Tries), terminal.Line(last)+"\n")
+		terminal.Line(cmp.Or(e.Path, "/")), spelling.SizeText(e.Size), AnswerText(t), took(t), fmt.Sprint(t.Tries), terminal.Line(last)+"\n")
 }
 
 // reasonText returns the end of a row, which says why a target has not accepted a delivery.

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
-	"github.com/holdmail/holdmail/appliance/status"
 )
 
 // Backups are the relay's part of a backup.
@@ -18,7 +17,7 @@ type Backups interface {
 	// number of bytes that are copied.
 	Copy(ctx context.Context, progress func(copied int64)) (*os.File, error)
 	// Check reads all mail and returns what is damaged. It calls progress with the number of bytes that are read.
-	Check(ctx context.Context, progress func(read int64)) (status.Check, error)
+	Check(ctx context.Context, progress func(read int64)) (Findings, error)
 	// Saved records that a backup of that size is complete, and on the disk or on its way through a pipe.
 	Saved(bytes int64) error
 }

@@ -11,7 +11,6 @@ import (
 	"strconv"
 
 	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
-	"github.com/holdmail/holdmail/appliance/status"
 )
 
 // NewBackup asks the relay at a socket for a copy of its mail. It returns when the relay has made the copy,
@@ -36,7 +35,7 @@ func withProgress(ctx context.Context, progress func(bytes int64)) context.Conte
 
 // Check asks the relay at a socket to read all its mail, and returns what is damaged. It calls read with the bytes
 // so far. It returns the same errors as Status.
-func Check(ctx context.Context, socket string, read func(bytes int64)) (found status.Check, err error) {
+func Check(ctx context.Context, socket string, read func(bytes int64)) (found Findings, err error) {
 	answer, err := ask(withProgress(ctx, read), socket, http.MethodGet, checkPath)
 	if err != nil {
 		return found, err

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
-	"github.com/holdmail/holdmail/appliance/status"
 )
 
 // mail is a relay whose copy is a text.
@@ -44,9 +43,9 @@ func (m *mail) Copy(ctx context.Context, progress func(int64)) (*os.File, error)
 	return f, errors.Join(err, errSeek, os.Remove(f.Name()))
 }
 
-func (m *mail) Check(_ context.Context, progress func(int64)) (status.Check, error) {
+func (m *mail) Check(_ context.Context, progress func(int64)) (control.Findings, error) {
 	progress(1)
-	return status.Check{Messages: 1, Bytes: int64(len(m.text)), Damaged: []string{"a page"}}, m.err
+	return control.Findings{Messages: 1, Bytes: int64(len(m.text)), Damaged: []string{"a page"}}, m.err
 }
 
 func (m *mail) Saved(bytes int64) error {

@@ -30,3 +30,17 @@ func (s *Server) answerCheck(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(found) // fails if the client has gone
 }
+
+// Findings is what a check of all mail has found.
+type Findings struct {
+	Messages int64    `json:"messages"` // how many were read
+	Bytes    int64    `json:"bytes"`
+	Damaged  []string `json:"damaged"`
+	Others   []Count  `json:"others,omitempty"` // kinds of record besides the messages
+}
+
+// Count says how many records of one kind there are.
+type Count struct {
+	Name    string `json:"name"` // a plural noun for people to read
+	Records int64  `json:"records"`
+}

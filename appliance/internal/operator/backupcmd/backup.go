@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
@@ -120,7 +121,7 @@ func (b Backup) save(ctx context.Context, relay foundRelay, to *backups.File) er
 	if err != nil {
 		return fmt.Errorf("saving the backup: %w", err)
 	}
-	fmt.Printf("%s (%s)\n", path, status.Size(bytes))
+	fmt.Printf("%s (%s)\n", path, spelling.SizeText(bytes))
 	cli.WarnIfReadable(path)
 	cli.WarnIfInMemory(path, "the backup")
 	if paths.SameDisk(relay.folder, path) {
@@ -185,14 +186,14 @@ func findRelay(ctx context.Context, s relaycli.RelaySocket) (foundRelay, error) 
 func (r foundRelay) copyTo(ctx context.Context, to io.Writer) (bytes int64, err error) {
 	show := cli.NewProgress()
 	defer show.Clear()
-	mail, err := r.copy(ctx, func(n int64) { show.Line("copying the mail: %s", status.Size(n)) })
+	mail, err := r.copy(ctx, func(n int64) { show.Line("copying the mail: %s", spelling.SizeText(n)) })
 	if err != nil {
 		return 0, cli.Interrupted(ctx, err)
 	}
 	defer mail.Close()
 	// io.Copy takes no context, so closing its source is the way to interrupt it.
 	defer context.AfterFunc(ctx, func() { mail.Close() })()
-	count := &cli.Counter{Tell: func(n int64) { show.Line("saving the copy: %s", status.Size(n)) }}
+	count := &cli.Counter{Tell: func(n int64) { show.Line("saving the copy: %s", spelling.SizeText(n)) }}
 	bytes, err = io.Copy(io.MultiWriter(to, count), mail)
 	if err != nil {
 		return 0, cli.Interrupted(ctx, fmt.Errorf("saving the backup: %w", err))

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
@@ -229,7 +230,7 @@ func (w *wholeBackup) save(ctx context.Context, file *backups.File, dataFolder s
 	show := cli.NewProgress()
 	defer show.Clear()
 	sum := sha256.New()
-	count := &cli.Counter{Tell: func(n int64) { size = n; show.Line("saving the backup: %s", status.Size(n)) }}
+	count := &cli.Counter{Tell: func(n int64) { size = n; show.Line("saving the backup: %s", spelling.SizeText(n)) }}
 	to := io.Writer(os.Stdout)
 	if file != nil {
 		to = file
@@ -246,7 +247,7 @@ func (w *wholeBackup) save(ctx context.Context, file *backups.File, dataFolder s
 		return 0, err
 	}
 	show.Clear()
-	fmt.Printf("%s (%s)\n", path, status.Size(size))
+	fmt.Printf("%s (%s)\n", path, spelling.SizeText(size))
 	if w.keys == nil {
 		cli.WarnIfReadable(path)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
@@ -18,7 +19,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
-	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/filelock"
@@ -43,7 +43,7 @@ func (c Check) Run(ctx context.Context) error {
 		return checkFile(ctx, filepath.Join(relay.folder, config.DatabaseName))
 	}
 	show := cli.NewProgress()
-	found, err := control.Check(ctx, relay.socket, func(n int64) { show.Line("reading the mail: %s", status.Size(n)) })
+	found, err := control.Check(ctx, relay.socket, func(n int64) { show.Line("reading the mail: %s", spelling.SizeText(n)) })
 	show.Clear()
 	if err != nil {
 		return cli.Interrupted(ctx, err)
@@ -52,7 +52,7 @@ func (c Check) Run(ctx context.Context) error {
 }
 
 // report prints what a check has found. It returns an error if anything is damaged.
-func report(found status.Check) error {
+func report(found control.Findings) error {
 	fmt.Printf("messages: %d (%d bytes)\n", found.Messages, found.Bytes)
 	for _, kind := range found.Others {
 		fmt.Printf("%s: %d\n", terminal.Line(kind.Name), kind.Records)
@@ -210,11 +210,11 @@ func explainSalvage(err error) error {
 
 // printSalvaged prints how many records of each kind were copied.
 func printSalvaged(done bolt.Salvaged) {
-	fmt.Printf("messages copied: %d (%s)\n", done.Held.Messages, status.Size(done.Held.Bytes))
+	fmt.Printf("messages copied: %d (%s)\n", done.Held.Messages, spelling.SizeText(done.Held.Bytes))
 	for _, kind := range done.Checked.Counts {
 		size := ""
 		if kind.Name == bolt.DeliveriesName {
-			size = " (" + status.Size(done.Deliveries.Bytes) + ")"
+			size = " (" + spelling.SizeText(done.Deliveries.Bytes) + ")"
 		}
 		if kind.Records > 0 && kind.Name != bolt.MessagesName {
 			fmt.Printf("%s copied: %d%s\n", kind.Name, kind.Records, size)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
@@ -16,7 +17,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
-	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
@@ -101,7 +101,7 @@ func (m Migrate) copy(ctx context.Context, c config.Config, from, to place) (r m
 	r.MigrationResult, err = server.Migrate(ctx, c, server.Migration{
 		From: from.Mail, To: to.Mail, RemoveSource: m.RemoveSource,
 		Progress: func(doing string, done storage.Totals) {
-			show.Line("%s: %d messages, %s", doing, done.Messages, status.Size(done.Bytes))
+			show.Line("%s: %d messages, %s", doing, done.Messages, spelling.SizeText(done.Bytes))
 		},
 		AtRisk:  func(risk durable.Risk) { cli.Warn("%s: %s: %s", to, risk.Text, risk.Remedy) },
 		Counted: func(kind storage.Tally) { r.counts = append(r.counts, kind) },
@@ -111,8 +111,8 @@ func (m Migrate) copy(ctx context.Context, c config.Config, from, to place) (r m
 }
 
 func (m Migrate) print(r migrated, from, to place) {
-	fmt.Printf("new messages: %d (%s)\n", r.New.Messages, status.Size(r.New.Bytes))
-	fmt.Printf("messages compared with the source: %d (%s)\n", r.Mail.Messages, status.Size(r.Mail.Bytes))
+	fmt.Printf("new messages: %d (%s)\n", r.New.Messages, spelling.SizeText(r.New.Bytes))
+	fmt.Printf("messages compared with the source: %d (%s)\n", r.Mail.Messages, spelling.SizeText(r.Mail.Bytes))
 	fmt.Printf("delivery policies: %d, webhook deliveries: %d\n", r.Policies, r.Deliveries)
 	for _, kind := range r.counts {
 		fmt.Printf("%s: %d\n", kind.Name, kind.Records)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
@@ -16,7 +17,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/internal/relay/owners"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
-	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
@@ -144,7 +144,7 @@ func access(c config.Config) string {
 
 // printRestoration says what a restore brings back, and what it takes away.
 func printRestoration(r *bolt.Restoration) {
-	fmt.Printf("messages in the backup: %d (%s)\n", r.Held.Messages, status.Size(r.Held.Bytes))
+	fmt.Printf("messages in the backup: %d (%s)\n", r.Held.Messages, spelling.SizeText(r.Held.Bytes))
 	if !r.Taken.IsZero() {
 		fmt.Printf("time of the backup: %s\n", r.Taken.Local().Format(time.DateTime))
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
@@ -75,7 +76,7 @@ func (s *restoration) verify(ctx context.Context) error {
 	fmt.Println("verifying the backup ...")
 	show := cli.NewProgress()
 	defer show.Clear()
-	count := &cli.Counter{Tell: func(n int64) { s.size = n; show.Line("reading the backup: %s", status.Size(n)) }}
+	count := &cli.Counter{Tell: func(n int64) { s.size = n; show.Line("reading the backup: %s", spelling.SizeText(n)) }}
 	reader, err := wholebackup.Open(io.TeeReader(s.source.content, io.MultiWriter(untilDone{ctx}, count)), s.source.keys)
 	if err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
@@ -23,7 +24,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
 	"github.com/holdmail/holdmail/appliance/internal/operator/wholebackup"
-	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
@@ -269,6 +269,6 @@ func openFirst(path string, keys []wholebackup.RecoveryKey) error {
 		fmt.Println("ok    the recovery key opens", path)
 		return nil
 	}
-	fmt.Printf("%s (%s) is verified: the recovery key opens it, and it has %s.\n", path, status.Size(size), recovery.Content{Manifest: r.Manifest, Files: r.Files}.Summary())
+	fmt.Printf("%s (%s) is verified: the recovery key opens it, and it has %s.\n", path, spelling.SizeText(size), recovery.Content{Manifest: r.Manifest, Files: r.Files}.Summary())
 	return nil
 }

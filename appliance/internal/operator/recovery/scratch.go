@@ -14,8 +14,8 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
-	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/filelock"
@@ -116,7 +116,7 @@ func judgeDisk(path string, err error) error {
 }
 
 // Check reads everything in the database, as a relay with the settings c would. Damage is an error.
-func (s *Scratch) Check(ctx context.Context, c config.Config) (status.Check, error) {
+func (s *Scratch) Check(ctx context.Context, c config.Config) (control.Findings, error) {
 	c.Engine = "bolt"
 	c.DataFolder = s.inFolder()
 	c.DiskFloor = 0

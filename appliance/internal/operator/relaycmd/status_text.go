@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
@@ -70,10 +71,10 @@ func statusText(s status.Snapshot, installed string, atTerminal bool) string {
 	}
 	t.losses(s.Losses, s.Time)
 	if w := s.Written; w != nil {
-		t.row("written", "%s since %s", status.Size(w.Bytes), w.Since.Format("15:04"))
+		t.row("written", "%s since %s", spelling.SizeText(w.Bytes), w.Since.Format("15:04"))
 	}
 	if b := s.Backup; b != nil {
-		t.row("last backup", "%s, %s", b.Time.Local().Format("2006-01-02 15:04"), status.Size(b.Bytes))
+		t.row("last backup", "%s, %s", b.Time.Local().Format("2006-01-02 15:04"), spelling.SizeText(b.Bytes))
 	} else if s.Store.Disk != nil {
 		t.row("last backup", "none: see holdmail backup --help")
 	}
@@ -128,7 +129,7 @@ func (t *table) store(s status.Store, now time.Time) {
 	if s.Problem == "" || s.Messages > 0 { // otherwise the mail may not have been counted
 		t.row("mailboxes", "%d", s.Mailboxes)
 		t.row("messages", "%d of %d", s.Messages, s.MaxMessages)
-		t.row("mail", "%s of %s", status.Size(s.Bytes), status.Size(s.MaxBytes))
+		t.row("mail", "%s of %s", spelling.SizeText(s.Bytes), spelling.SizeText(s.MaxBytes))
 	}
 	if s.Partial {
 		t.row("", "these figures are partial: the relay is still counting the mail in Redis")
@@ -137,7 +138,7 @@ func (t *table) store(s status.Store, now time.Time) {
 		t.row("oldest", "%v", cli.Age(now.Sub(*s.Oldest)))
 	}
 	if p := s.Policies; p.Records > 0 {
-		t.row("policies", "%d, %s of %s; %d evicted since the start", p.Records, status.Size(p.Bytes), status.Size(p.MaxBytes), p.Evicted)
+		t.row("policies", "%d, %s of %s; %d evicted since the start", p.Records, spelling.SizeText(p.Bytes), spelling.SizeText(p.MaxBytes), p.Evicted)
 	}
 	if n := s.Policies.Ignored; n > 0 {
 		t.row("IGNORED", "%d delivery policies are damaged; their mail stays here until the owners set them again", n)
@@ -156,7 +157,7 @@ func (t *table) store(s status.Store, now time.Time) {
 		t.row("file", "%s", s.File)
 		return
 	}
-	file := fmt.Sprintf("%s, of which %s are free", status.Size(s.FileBytes), status.Size(s.FreeBytes))
+	file := fmt.Sprintf("%s, of which %s are free", spelling.SizeText(s.FileBytes), spelling.SizeText(s.FreeBytes))
 	if s.Disk == nil {
 		t.row("memory", "%s; mail is lost when the relay stops", file)
 		return
@@ -165,7 +166,7 @@ func (t *table) store(s status.Store, now time.Time) {
 	if s.LastFailure != nil {
 		t.row("disk errors", "%d, the last one %v ago", s.WriteFailures, cli.Age(now.Sub(*s.LastFailure)))
 	}
-	t.row("disk", "%s free; mail leaves %s to other programs", status.Size(s.Disk.FreeBytes), status.Size(s.Disk.FloorBytes))
+	t.row("disk", "%s free; mail leaves %s to other programs", spelling.SizeText(s.Disk.FreeBytes), spelling.SizeText(s.Disk.FloorBytes))
 }
 
 func (t *table) webhooks(w status.Webhooks, now time.Time) {
@@ -179,7 +180,7 @@ func (t *table) webhooks(w status.Webhooks, now time.Time) {
 	case w.Oldest == nil:
 		t.row("webhooks", "%snone are waiting", of)
 	default:
-		t.row("webhooks", "%s%d of %d, %s of %s, the oldest for %v", of, w.Deliveries, w.MaxDeliveries, status.Size(w.Bytes), status.Size(w.MaxBytes), cli.Age(now.Sub(*w.Oldest)))
+		t.row("webhooks", "%s%d of %d, %s of %s, the oldest for %v", of, w.Deliveries, w.MaxDeliveries, spelling.SizeText(w.Bytes), spelling.SizeText(w.MaxBytes), cli.Age(now.Sub(*w.Oldest)))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/backupstate"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage/bolt"
 )
@@ -34,9 +35,9 @@ func (b Backups) Copy(ctx context.Context, progress func(copied int64)) (*os.Fil
 }
 
 // Check implements control.Backups.
-func (b Backups) Check(ctx context.Context, progress func(read int64)) (status.Check, error) {
+func (b Backups) Check(ctx context.Context, progress func(read int64)) (control.Findings, error) {
 	if b.store == nil {
-		return status.Check{}, errNoFile
+		return control.Findings{}, errNoFile
 	}
 	found, err := b.store.CheckAll(ctx, progress)
 	return checkStatus(found), err
@@ -51,7 +52,7 @@ var errNoFile = errors.New("this relay keeps its mail in no file that could be c
 
 // Check opens the database that c names, reads everything in it, and returns what is damaged. No relay may use
 // the database at the same time. It returns an error for an engine without a file.
-func Check(ctx context.Context, c config.Config) (found status.Check, err error) {
+func Check(ctx context.Context, c config.Config) (found control.Findings, err error) {
 	if DataFile(c) == "" {
 		return found, errNoFile
 	}
@@ -65,10 +66,10 @@ func Check(ctx context.Context, c config.Config) (found status.Check, err error)
 }
 
 // checkStatus returns the result of a check in the form that the operator gets.
-func checkStatus(c bolt.Checked) status.Check {
-	s := status.Check{Messages: c.Held.Messages, Bytes: c.Held.Bytes, Damaged: c.Damaged}
+func checkStatus(c bolt.Checked) control.Findings {
+	s := control.Findings{Messages: c.Held.Messages, Bytes: c.Held.Bytes, Damaged: c.Damaged}
 	for _, kind := range c.Counts[min(1, len(c.Counts)):] { // the first are the messages
-		s.Others = append(s.Others, status.Count(kind))
+		s.Others = append(s.Others, control.Count(kind))
 	}
 	return s
 }

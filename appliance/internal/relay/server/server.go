@@ -173,7 +173,7 @@ func (a *Appliance) open() (err error) {
 	if files, read := a.files.Call(hang.ReadLimit, a.readFiles); read { // later calls can fall back on this result
 		a.endDismissals(files)
 	}
-	a.figures = status.InTurn(a.snapshot)
+	a.figures = inTurn(a.snapshot)
 	a.problems = a.newProblems()
 	a.alerts = a.newAlerts()
 	a.page = statuspage.New(statuspage.Options{

@@ -1,4 +1,4 @@
-package status
+package server
 
 import (
 	"context"
@@ -6,16 +6,18 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/status"
 )
 
 func TestSnapshotsAreTakenOneAtATime(t *testing.T) {
 	var running, most atomic.Int32
-	collect := InTurn(func(context.Context) Snapshot {
+	collect := inTurn(func(context.Context) status.Snapshot {
 		now := running.Add(1)
 		defer running.Add(-1)
 		most.Store(max(most.Load(), now))
 		time.Sleep(time.Millisecond)
-		return Snapshot{Version: "v1"}
+		return status.Snapshot{Version: "v1"}
 	})
 	var g sync.WaitGroup
 	for range 20 {
@@ -33,10 +35,10 @@ func TestSnapshotsAreTakenOneAtATime(t *testing.T) {
 
 func TestACallerThatHasLeftGetsNoSnapshot(t *testing.T) {
 	started, end := make(chan bool), make(chan bool)
-	collect := InTurn(func(context.Context) Snapshot {
+	collect := inTurn(func(context.Context) status.Snapshot {
 		started <- true
 		<-end
-		return Snapshot{Version: "v1"}
+		return status.Snapshot{Version: "v1"}
 	})
 	var g sync.WaitGroup
 	g.Go(func() { collect(t.Context()) })
