@@ -138,19 +138,7 @@ func WithoutDIDs(reason string) string {
 	return strings.TrimSpace(didPattern().ReplaceAllString(reason, ""))
 }
 
-// AddDeadLetter adds a dead letter to those with the same reason. It removes DIDs from the reason.
-func (s *Snapshot) AddDeadLetter(reason string, received time.Time) {
-	r := Routes{DeadLetters: s.DeadLetters}
-	r.AddDeadLetter(reason, received)
-	s.DeadLetters = r.DeadLetters
-}
-
-// AddDeadLetter is like Snapshot.AddDeadLetter.
-func (r *Routes) AddDeadLetter(reason string, received time.Time) {
-	r.AddDeadLetters(DeadLetters{Reason: reason, Count: 1, Newest: received})
-}
-
-// AddDeadLetters is like AddDeadLetter, for several with one reason.
+// AddDeadLetters adds dead letters to those with the same reason. It removes DIDs from the reason.
 func (r *Routes) AddDeadLetters(more DeadLetters) {
 	reason := WithoutDIDs(more.Reason)
 	same := func(d DeadLetters) bool { return d.Reason == reason }
