@@ -9,21 +9,21 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/torsocks"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
-	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 // checkTorsocks warns of the calls that torsocks does not cover, and returns an error for a command that would start such
 // calls. Package outgoing covers the calls of the command itself.
 func checkTorsocks(line *kong.Context) error {
-	proxy, under, err := outgoing.UnderTorsocks()
+	proxy, under, err := torsocks.Address()
 	command := line.Selected().Path()
 	switch {
 	case !under, command == "version":
 		return nil
 	case command == "serve":
 		// Only the settings of a relay can hide it. They also keep the keys of DIDs away from the exits of Tor.
-		outgoing.IgnoreTorsocks()
+		torsocks.Ignore()
 		cli.Warn("torsocks has no effect on the relay, which hides its IP address only if its only outside address is an onion: see holdmail tor --help")
 		return nil
 	case err != nil:

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/lan"
+	"github.com/holdmail/holdmail/appliance/internal/base/torsocks"
 )
 
 // usualTimeout matches the dial timeout of http.DefaultTransport.
@@ -49,7 +50,7 @@ func (d Dialer) DialContext(ctx context.Context, network, address string) (net.C
 	d.Rule = d.inForce()
 	dialer.ControlContext = d.control
 	host, _, _ := net.SplitHostPort(address)
-	if d.OnlyTor && !IsNear(host) {
+	if d.OnlyTor && !lan.IsNear(host) {
 		dialer.Resolver = hostsFile()
 		return dialer.DialContext(ctx, network, address)
 	}
@@ -83,7 +84,7 @@ func (d Dialer) control(ctx context.Context, _, address string, _ syscall.RawCon
 // Resolver returns a resolver that asks the name server at an IP address and port, or the system's if server is "".
 // Its lookups do not go through Tor, so under torsocks it knows only the hosts file.
 func Resolver(server string) *net.Resolver {
-	if torsocksLibrary() != "" {
+	if torsocks.InUse() {
 		return hostsFile()
 	}
 	if server == "" {

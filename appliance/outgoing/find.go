@@ -10,12 +10,13 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/phrase"
+	"github.com/holdmail/holdmail/appliance/internal/base/torsocks"
 )
 
 // proxies returns the SOCKS proxies to try for a host, in order. One that the user has named is the only one.
 func (d Dialer) proxies(host string) []*url.URL {
-	if torsocksLibrary() != "" {
-		at, err := torsocksProxy()
+	if torsocks.InUse() {
+		at, err := torsocks.Proxy()
 		if err != nil && d.TorProxy == "" {
 			return nil
 		}
@@ -65,7 +66,7 @@ func (d Dialer) connectToProxy(ctx context.Context, host string) (conn net.Conn,
 	if closed == nil {
 		return nil, nil, ErrNoProxy
 	}
-	if d.TorProxy == "" && torsocksLibrary() != "" {
+	if d.TorProxy == "" && torsocks.InUse() {
 		closed[0] += ", where torsocks expects Tor"
 	}
 	return nil, nil, &net.OpError{Op: "proxyconnect", Net: "tcp", Err: closedError{strings.Join(closed, " or "), err}}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/ipaddr"
+	"github.com/holdmail/holdmail/appliance/internal/base/lan"
 	"github.com/holdmail/holdmail/appliance/internal/base/onion"
 )
 
@@ -35,7 +36,7 @@ func (d Dialer) TakesTor(ctx context.Context, address string) bool {
 	if d.inForce() == (Rule{}) || !d.NeedsTor(host) {
 		return false
 	}
-	if a, err := netip.ParseAddr(host); err == nil && d.Rule == (Rule{}) && Nearby(a) {
+	if a, err := netip.ParseAddr(host); err == nil && d.Rule == (Rule{}) && lan.Nearby(a) {
 		return false // under torsocks with a zero Rule, a relay at this machine's public address stays directly reachable
 	}
 	if d.Always || onion.Is(host) {

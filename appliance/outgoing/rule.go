@@ -12,12 +12,9 @@ package outgoing
 
 import (
 	"errors"
-	"net/netip"
-	"slices"
-	"strings"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/base/ipaddr"
+	"github.com/holdmail/holdmail/appliance/internal/base/lan"
 	"github.com/holdmail/holdmail/appliance/internal/base/onion"
 )
 
@@ -42,7 +39,7 @@ type Rule struct {
 
 // NeedsTor reports whether connections to host must use Tor.
 func (r Rule) NeedsTor(host string) bool {
-	return r.Always || onion.Is(host) || r.inForce().OnlyTor && !IsNear(host)
+	return r.Always || onion.Is(host) || r.inForce().OnlyTor && !lan.IsNear(host)
 }
 
 // Extend adds TorTimeout to a timeout if OnlyTor or Always applies.
@@ -51,17 +48,4 @@ func (r Rule) Extend(limit time.Duration) time.Duration {
 		return limit + TorTimeout
 	}
 	return limit
-}
-
-// IsNear reports whether a host is this machine or in its network, as far as its name or address tells.
-func IsNear(host string) bool {
-	host = strings.ToLower(strings.TrimSuffix(host, "."))
-	if a, err := netip.ParseAddr(host); err == nil {
-		return !ipaddr.Public(a)
-	}
-	endsIn := func(suffix string) bool { return strings.HasSuffix("."+host, suffix) }
-	if !strings.Contains(host, ".") {
-		return !onion.Is(host)
-	}
-	return slices.ContainsFunc([]string{".localhost", ".local", ".lan", ".home", ".home.arpa", ".internal", ".fritz.box"}, endsIn)
 }

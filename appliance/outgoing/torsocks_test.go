@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/base/torsocks"
 )
 
 // useTorsocks sets the variables of torsocks, with this text in its file.
@@ -45,7 +47,7 @@ func TestWhereTorsocksExpectsTor(t *testing.T) {
 	} {
 		t.Run(tt.variables, func(t *testing.T) {
 			useTorsocks(t, tt.conf, strings.Fields(tt.variables)...)
-			if got := fmt.Sprintln(UnderTorsocks()); !strings.Contains(got, tt.want) {
+			if got := fmt.Sprintln(torsocks.Address()); !strings.Contains(got, tt.want) {
 				t.Errorf("with the file %q: got %q, want %q", tt.conf, got, tt.want)
 			}
 		})
@@ -53,10 +55,15 @@ func TestWhereTorsocksExpectsTor(t *testing.T) {
 }
 
 func TestUnderTorsocksOnlyANamedProxyReplacesItsOwn(t *testing.T) {
+	useTorsocks(t, "IsolatePID 1")
+	isolated, err := torsocks.Proxy()
+	if err != nil || isolated.User.Username() != "holdmail" {
+		t.Fatalf("the proxy of an isolated process is %v, %v; want one with the login holdmail", isolated, err)
+	}
 	for _, tt := range []struct{ named, variables, want string }{
 		{"", "ALL_PROXY=socks5://b:2", "[//127.0.0.1:9050]"},
 		{"", "TORSOCKS_USERNAME=ann", "[//ann:secret@127.0.0.1:9050]"},
-		{"127.0.0.1:9050", "TORSOCKS_ISOLATE_PID=1", "[//" + processLogin().String() + "@127.0.0.1:9050]"},
+		{"127.0.0.1:9050", "TORSOCKS_ISOLATE_PID=1", "[//" + isolated.User.String() + "@127.0.0.1:9050]"},
 		{"a:1", "TORSOCKS_USERNAME=ann", "[//a:1]"},
 		{"", "TORSOCKS_TOR_PORT=x", "[]"},
 	} {

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/lan"
 	"github.com/holdmail/holdmail/appliance/internal/base/onion"
-	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 // Address is one way to a relay.
@@ -41,7 +41,7 @@ func KindOf(address string) AddressKind {
 		return Onion
 	case strings.HasSuffix("."+host, ".localhost"), isIP && ip.Unmap().IsLoopback():
 		return ThisMachine
-	case outgoing.IsNear(host):
+	case lan.IsNear(host):
 		return LocalNetwork
 	case isIP:
 		return PublicIP

@@ -19,7 +19,9 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/onion"
 	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
+	"github.com/holdmail/holdmail/appliance/internal/base/torsocks"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
+	"github.com/holdmail/holdmail/appliance/internal/network/neterr"
 	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 )
@@ -82,7 +84,7 @@ var warnOfHideIP = sync.OnceFunc(func() {
 // RuleFor returns the rule for the calls of a command. socks is the value of --socks, and onlyOnion says that the calls
 // are those of an identity whose only outside address is an onion. Under torsocks, the settings have no say.
 func RuleFor(socks string, onlyOnion bool, settings config.Config) outgoing.Rule {
-	if proxy, under, _ := outgoing.UnderTorsocks(); under { // without a proxy, each call fails
+	if proxy, under, _ := torsocks.Address(); under { // without a proxy, each call fails
 		return TorsocksRule(cmp.Or(socks, proxy))
 	}
 	if onlyOnion {
@@ -156,7 +158,7 @@ func (p plainErrors) explain(err error, host string) error {
 		return reworded{fmt.Errorf("your address is an onion, so the call %w, and %v: %s; %s", ErrNoTor, step.Err, startTor, p.rule.Advice()), err}
 	case failed:
 		return reworded{errors.New("there is no connection to it through Tor; " + p.rule.Advice()), err}
-	case !toOnion && !p.rule.Always && (errors.Is(err, io.EOF) || outgoing.IsReset(err)):
+	case !toOnion && !p.rule.Always && (errors.Is(err, io.EOF) || neterr.IsReset(err)):
 		return fmt.Errorf("%w, perhaps because it refuses Tor; %s", err, p.rule.Advice())
 	}
 	return err

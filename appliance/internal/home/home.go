@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
+	"github.com/holdmail/holdmail/appliance/internal/base/torsocks"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/flagtype"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
@@ -150,7 +151,7 @@ func ReadStatus(path string) (*homedoctor.PullStatus, error) {
 
 // SocksProxy returns the host and port of the SOCKS proxy for the calls to the relay, or "".
 func (f Flags) SocksProxy() string {
-	if proxy, under, _ := outgoing.UnderTorsocks(); under { // main has refused wrong settings
+	if proxy, under, _ := torsocks.Address(); under { // main has refused wrong settings
 		return cmp.Or(f.Socks, proxy)
 	}
 	u, err := url.Parse(cmp.Or(os.Getenv("HTTPS_PROXY"), os.Getenv("https_proxy")))

@@ -15,7 +15,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/network/idle"
-	"github.com/holdmail/holdmail/appliance/outgoing"
+	"github.com/holdmail/holdmail/appliance/internal/network/neterr"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -83,7 +83,7 @@ func (r Route) Explain(err error) Cause {
 			Do: "see its log: it may have no certificate for that name, or demand one from clients"}
 	case isTimeout(err):
 		return Cause{Why: "there is no answer in time", Do: "the server may hang, or packets are lost on the way: " + r.Connect}
-	case errors.Is(err, io.EOF), outgoing.IsReset(err):
+	case errors.Is(err, io.EOF), neterr.IsReset(err):
 		return Cause{Why: "the server closes the connection without an answer",
 			Do: "it may not know that name, expect another protocol, or have nothing behind it: " + r.Redirect()}
 	}
@@ -102,7 +102,7 @@ func isTimeout(err error) bool {
 
 func whyUnconnected(err *net.OpError) string {
 	switch {
-	case outgoing.IsRefused(err):
+	case neterr.IsRefused(err):
 		return "connection refused, so no program listens there, or a firewall rejects it"
 	case err.Timeout():
 		return "connecting has timed out, so no machine has that address, or a router or a firewall drops the packets"

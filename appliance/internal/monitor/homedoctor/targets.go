@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/hooks/target"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/problemkind"
+	"github.com/holdmail/holdmail/appliance/internal/network/neterr"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 )
@@ -156,7 +157,7 @@ func (f *findings) target(ctx context.Context, h Computer, p *program) {
 		do, what := "check that its computer is on and in this network", "no connection can be made to"
 		if step, ok := errors.AsType[*net.OpError](err); ok && step.Op == "proxyconnect" {
 			do = "start Tor"
-		} else if outgoing.IsRefused(err) {
+		} else if neterr.IsRefused(err) {
 			do, what = "start the program that receives deliveries", "no program "+phrase.ListensAt
 		}
 		do += ", or " + h.setTarget(p.hooks) + ifNoRoute(err, noRouteAdvice)

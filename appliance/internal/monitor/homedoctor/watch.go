@@ -20,6 +20,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/problemkind"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/push"
+	"github.com/holdmail/holdmail/appliance/internal/network/neterr"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -202,7 +203,7 @@ func sleepDetector() func() bool {
 
 func isNetworkError(err error) bool {
 	_, isDNS := errors.AsType[*net.DNSError](err)
-	return isDNS || outgoing.IsOffline(err)
+	return isDNS || neterr.IsOffline(err)
 }
 
 // hasNetwork reports whether an interface is connected and has an address, or whether that cannot be found out.

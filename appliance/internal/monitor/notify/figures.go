@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/network/neterr"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 )
@@ -69,7 +70,7 @@ func reasonOf(err error) string {
 		return "the host was not found"
 	case untrusted, errors.Is(err, errOtherName):
 		return "the host's certificate is not valid"
-	case outgoing.IsRefused(err):
+	case neterr.IsRefused(err):
 		return "the connection was refused"
 	case isNetwork && network.Timeout():
 		return "the URL did not answer in time"

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/lan"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
@@ -102,7 +103,7 @@ func (w *ways) RoundTrip(r *http.Request) (*http.Response, error) {
 		return oneCall(d).RoundTrip(r)
 	case w.onlyFar:
 		return nil, errLocal
-	case outgoing.IsNear(host):
+	case lan.IsNear(host):
 		d.Neighbours = strings.HasSuffix(strings.ToLower(host), ".local")
 	default:
 		d.Proxy = w.rule.Proxy

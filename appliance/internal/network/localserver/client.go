@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/internal/network/neterr"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
@@ -40,7 +41,7 @@ func Ask(ctx context.Context, program, socket, method, path string, body io.Read
 	}
 	res, err := (&http.Client{Transport: transport}).Do(r)
 	switch {
-	case errors.Is(err, ErrNotRunning), errors.Is(err, fs.ErrNotExist), outgoing.IsRefused(err):
+	case errors.Is(err, ErrNotRunning), errors.Is(err, fs.ErrNotExist), neterr.IsRefused(err):
 		return nil, fmt.Errorf("%s: %w", socket, ErrNotRunning)
 	case err != nil:
 		return nil, fmt.Errorf("calling %s at %s: %w", program, socket, err)

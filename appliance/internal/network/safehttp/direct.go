@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/holdmail/holdmail/appliance/internal/network/neterr"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
@@ -53,7 +54,7 @@ func dialFailure(err error) *Failure {
 		return failed(Name, "the endpoint's host could not be looked up", errors.New(dns.Err))
 	case timedOut(err):
 		return failed(Host, "the endpoint's host did not take a connection in time", err)
-	case outgoing.IsRefused(err):
+	case neterr.IsRefused(err):
 		return failed(Host, "the endpoint's host refused the connection", err)
 	}
 	return failed(Host, "the endpoint's host cannot be reached", err)

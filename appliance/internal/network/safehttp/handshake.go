@@ -8,7 +8,7 @@ import (
 	"io"
 	"net"
 
-	"github.com/holdmail/holdmail/appliance/outgoing"
+	"github.com/holdmail/holdmail/appliance/internal/network/neterr"
 )
 
 // handshake makes a TLS connection of conn. Until the certificate is verified, the
@@ -43,7 +43,7 @@ func handshakeFailure(err error) *Failure {
 		return failed(TLS, "the endpoint does not speak TLS", err)
 	case errors.As(err, &alert):
 		return failed(TLS, "the endpoint refused the TLS handshake", err)
-	case errors.Is(err, io.EOF), outgoing.IsReset(err):
+	case errors.Is(err, io.EOF), neterr.IsReset(err):
 		return failed(TLS, "the endpoint hung up during the TLS handshake", err)
 	}
 	return failed(TLS, "the TLS handshake with the endpoint failed", err)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/network/earlyanswer"
+	"github.com/holdmail/holdmail/appliance/internal/network/neterr"
 	"github.com/holdmail/holdmail/appliance/internal/network/posting"
 	"github.com/holdmail/holdmail/appliance/internal/network/retryafter"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
@@ -138,7 +139,7 @@ func answerFailure(err error) *Failure {
 	switch {
 	case timedOut(err):
 		return failed(Relay, "the endpoint did not answer in time", err)
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), outgoing.IsReset(err), errors.Is(err, syscall.EPIPE):
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), neterr.IsReset(err), errors.Is(err, syscall.EPIPE):
 		return failed(Relay, "the endpoint hung up before its answer was whole", err)
 	}
 	return failed(Relay, "the endpoint's answer is not HTTP", err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/ipaddr"
+	"github.com/holdmail/holdmail/appliance/internal/base/lan"
 	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 	"github.com/holdmail/holdmail/appliance/outgoing"
@@ -72,7 +73,7 @@ func (o Options) allow(a netip.Addr) bool {
 }
 
 // elsewhere reports whether a is a public address outside the network of this machine.
-func elsewhere(a netip.Addr) bool { return ipaddr.Public(a) && !outgoing.Nearby(a) }
+func elsewhere(a netip.Addr) bool { return ipaddr.Public(a) && !lan.Nearby(a) }
 
 // addressesOf returns the addresses of ownHost, the name or address under which the Internet
 // reaches this machine, or "". In a home these are the router's, which may show its own services to

@@ -16,9 +16,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/lan"
 	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
-	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 const unreachable = "no relay was reached: the endpoint's host is unknown, or in a private network"
@@ -129,7 +129,7 @@ func TestOnlyListedPrivateAddressesAreDialled(t *testing.T) {
 // The public address of a machine leads past its firewall if the machine itself connects.
 func TestAddressesOfThisMachineAreNearby(t *testing.T) {
 	for address, want := range map[string]bool{"127.0.0.1": true, "::1": true, "::ffff:127.0.0.1": true} {
-		if got := outgoing.Nearby(netip.MustParseAddr(address)); got != want {
+		if got := lan.Nearby(netip.MustParseAddr(address)); got != want {
 			t.Errorf("%s: nearby = %t, want %t", address, got, want)
 		}
 	}

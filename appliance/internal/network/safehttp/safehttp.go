@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/ipaddr"
+	"github.com/holdmail/holdmail/appliance/internal/base/lan"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
@@ -100,7 +101,7 @@ func (c checked) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, fmt.Errorf("%w: its scheme", ErrForbidden)
 	case !slices.Contains(c.rules.Ports, port):
 		return nil, fmt.Errorf("%w: its port", ErrForbidden)
-	case c.rules.Way.OnlyTor && !c.rules.Private && outgoing.IsNear(r.URL.Hostname()): // not even its lookup is made
+	case c.rules.Way.OnlyTor && !c.rules.Private && lan.IsNear(r.URL.Hostname()): // not even its lookup is made
 		return nil, fmt.Errorf("%w: its address", ErrForbidden)
 	}
 	return c.next.RoundTrip(r)

@@ -9,13 +9,13 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/base/container"
+	"github.com/holdmail/holdmail/appliance/internal/network/natprobe"
 	"github.com/holdmail/holdmail/appliance/internal/network/resolve"
 	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/natloop"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/services"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server/addresses"
-	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/ratelimit"
@@ -47,7 +47,7 @@ func withFurther(d services.Directory, c config.Config, further ...string) *serv
 // newEarlierDomains returns the earlier domains that may take the local way. Behind a proxy the list is empty, because that
 // may pass each name to another relay.
 func newEarlierDomains(c config.Config) *natloop.Domains {
-	d := &natloop.Domains{Names: map[did.ID]safehttp.Endpoint{}, MainHost: ownHost(c), Rule: wayForClients(c), Probe: outgoing.NewNATProbe()}
+	d := &natloop.Domains{Names: map[did.ID]safehttp.Endpoint{}, MainHost: ownHost(c), Rule: wayForClients(c), Probe: natprobe.New()}
 	if c.ProxyProtocol {
 		return d
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/base/torsocks"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
@@ -21,7 +22,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
-	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -255,7 +255,7 @@ func lookupError(err error) error {
 // withTorsocks returns options with the Tor proxy of torsocks, if this command runs under torsocks and --socks named no
 // proxy. The result is saved with a new letter; a retry leaves a waiting letter's saved options unchanged.
 func withTorsocks(options outbox.Options) outbox.Options {
-	if proxy, _, _ := outgoing.UnderTorsocks(); proxy != "" && (options.Socks == "" || options.Torsocks) {
+	if proxy, _, _ := torsocks.Address(); proxy != "" && (options.Socks == "" || options.Torsocks) {
 		options.Socks, options.Torsocks = proxy, true
 	}
 	return options

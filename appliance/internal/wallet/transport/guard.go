@@ -11,9 +11,9 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/internal/base/ipaddr"
+	"github.com/holdmail/holdmail/appliance/internal/base/lan"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
-	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -58,7 +58,7 @@ func (n Network) Foreign(address string, private bool) (*client.Client, error) {
 	d := n.dialer(address)
 	d.Allow = func(_ context.Context, at netip.AddrPort) error {
 		a := at.Addr()
-		return n.allow(to, ipaddr.Unwrap(a), ipaddr.Public(a) && !outgoing.Nearby(a), private)
+		return n.allow(to, ipaddr.Unwrap(a), ipaddr.Public(a) && !lan.Nearby(a), private)
 	}
 	viaProxy := !d.OnlyTor && !IsDirect(address) && proxyFor(address) != nil
 	switch {

@@ -18,9 +18,9 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/onion"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
+	"github.com/holdmail/holdmail/appliance/internal/network/natprobe"
 	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
-	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/policy"
 )
 
@@ -34,7 +34,7 @@ type Network struct {
 	socks     string        // for all relays outside the user's network; may be ""
 	settings  config.Config // as installed.OutboundSettings returns them
 	hasRelay  bool
-	natBlocks outgoing.NATProbe
+	natBlocks natprobe.Probe
 	apart     bool   // set by Apart
 	onlyOnion bool   // set by OfOnion
 	torsocks  string // set by AfterTorsocks; may be ""
@@ -43,7 +43,7 @@ type Network struct {
 // NewNetwork returns the network of this machine. socks is the proxy that the user has chosen, or "".
 func NewNetwork(socks string) Network {
 	settings, found := installed.OutboundSettings()
-	return Network{Notify: notice.Print, socks: socks, settings: settings, hasRelay: found, natBlocks: outgoing.NewNATProbe()}
+	return Network{Notify: notice.Print, socks: socks, settings: settings, hasRelay: found, natBlocks: natprobe.New()}
 }
 
 // Relay returns a client for a relay that the user has chosen. If address is a public name of this machine's relay, the

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/network/natprobe"
 	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch"
@@ -24,7 +25,7 @@ type Domains struct {
 	Names     map[did.ID]safehttp.Endpoint // the relay's DIDs at these domains
 	MainHost  string
 	Rule      outgoing.Rule
-	Probe     outgoing.NATProbe
+	Probe     natprobe.Probe
 }
 
 // isBlocked reports whether an endpoint leads here, and the router keeps this relay from reaching it.

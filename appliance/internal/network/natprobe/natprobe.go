@@ -1,4 +1,7 @@
-package outgoing
+// Package natprobe finds out whether a router keeps this machine from reaching its own public address.
+//
+// It does not know what a caller does instead.
+package natprobe
 
 import (
 	"cmp"
@@ -14,25 +17,26 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/ipaddr"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 const (
-	routerTimeout   = 2 * time.Second // the router is one hop away
-	natProbeTimeout = 10 * time.Second
-	silenceTTL      = time.Minute // how long a timeout is cached, so that a backlog does not wait routerTimeout per message
+	routerTimeout = 2 * time.Second // the router is one hop away
+	probeTimeout  = 10 * time.Second
+	silenceTTL    = time.Minute // how long a timeout is cached, so that a backlog does not wait routerTimeout per message
 )
 
-// NATProbe reports whether an https URL points to this machine, but is unreachable from it because the router lacks NAT
+// Probe reports whether an https URL points to this machine, but is unreachable from it because the router lacks NAT
 // loopback. That is assumed if the URL resolves only to public addresses of ownHost, and no server for either name is
 // reached there. It sends no HTTP request. If the rule requires Tor, it returns false without a lookup.
-type NATProbe func(ctx context.Context, rule Rule, address, ownHost string) bool
+type Probe func(ctx context.Context, rule outgoing.Rule, address, ownHost string) bool
 
-// NewNATProbe returns the probe for the network of this machine. It is safe for concurrent use.
-func NewNATProbe() NATProbe {
-	return (&router{lookup: Resolver("").LookupNetIP, dial: Dialer{Timeout: routerTimeout}.DialContext}).blocks
+// New returns the probe for the network of this machine. It is safe for concurrent use.
+func New() Probe {
+	return (&router{lookup: outgoing.Resolver("").LookupNetIP, dial: outgoing.Dialer{Timeout: routerTimeout}.DialContext}).blocks
 }
 
-// router is the state of a NATProbe.
+// router is the state of a Probe.
 type router struct {
 	lookup func(ctx context.Context, network, host string) ([]netip.Addr, error)
 	dial   func(ctx context.Context, network, address string) (net.Conn, error)
@@ -40,12 +44,12 @@ type router struct {
 	silentSince atomic.Pointer[time.Time] // when a connection last timed out
 }
 
-func (r *router) blocks(ctx context.Context, rule Rule, address, ownHost string) bool {
+func (r *router) blocks(ctx context.Context, rule outgoing.Rule, address, ownHost string) bool {
 	u, err := url.Parse(address)
 	if err != nil || rule.NeedsTor(u.Hostname()) || rule.NeedsTor(ownHost) {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, natProbeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	found, _ := r.lookup(ctx, "ip", u.Hostname()) // empty after an error
 	own, _ := r.lookup(ctx, "ip", ownHost)

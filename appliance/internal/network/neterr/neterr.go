@@ -1,11 +1,11 @@
-package outgoing
+// Package neterr tells why a connection has failed, on every system. Windows has its own numbers for these errors, which
+// the constants of package syscall do not match.
+package neterr
 
 import (
 	"errors"
 	"slices"
 )
-
-// Windows has its own numbers for the errors of a connection, which the constants of package syscall do not match.
 
 // IsRefused reports whether nothing listens at the address.
 func IsRefused(err error) bool { return isAny(err, refusedErrors) }

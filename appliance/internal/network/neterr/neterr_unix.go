@@ -1,6 +1,6 @@
 //go:build unix
 
-package outgoing
+package neterr
 
 import "syscall"
 

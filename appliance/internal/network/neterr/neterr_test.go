@@ -1,4 +1,4 @@
-package outgoing
+package neterr
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
+	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 func TestTheErrorsOfThisSystemAreRecognised(t *testing.T) {
@@ -21,7 +22,7 @@ func TestTheErrorsOfThisSystemAreRecognised(t *testing.T) {
 		t.Errorf("a connection that was reset gives %v, which is not recognised as that alone", err)
 	}
 	l.Close()
-	if _, err := (Dialer{}).DialContext(t.Context(), "tcp", l.Addr().String()); !IsRefused(err) || IsReset(err) || IsOffline(err) {
+	if _, err := (outgoing.Dialer{}).DialContext(t.Context(), "tcp", l.Addr().String()); !IsRefused(err) || IsReset(err) || IsOffline(err) {
 		t.Errorf("a closed port gives %v, which is not recognised as that alone", err)
 	}
 }
@@ -29,7 +30,7 @@ func TestTheErrorsOfThisSystemAreRecognised(t *testing.T) {
 // readAfterReset returns the error of a read from a new connection that the listener's side has reset.
 func readAfterReset(t *testing.T, l net.Listener) error {
 	t.Helper()
-	conn, err := Dialer{}.DialContext(t.Context(), "tcp", l.Addr().String())
+	conn, err := outgoing.Dialer{}.DialContext(t.Context(), "tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}

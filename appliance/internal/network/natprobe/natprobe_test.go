@@ -1,4 +1,4 @@
-package outgoing
+package natprobe
 
 import (
 	"context"
@@ -11,6 +11,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 const home, other = "93.184.216.2", "93.184.216.3"
@@ -44,7 +46,7 @@ func TestOnlyANameWithTheOwnPublicAddressesIsBlocked(t *testing.T) {
 		{"the lookup for the connection fails", home, home, &net.DNSError{}, false},
 	} {
 		r := routerOf(map[string]string{"old.example": tt.old, "new.example": tt.own}, tt.dialErr)
-		if got := r.blocks(t.Context(), Rule{}, "https://old.example", "new.example"); got != tt.want {
+		if got := r.blocks(t.Context(), outgoing.Rule{}, "https://old.example", "new.example"); got != tt.want {
 			t.Errorf("%s: blocks = %v, want %v", tt.name, got, tt.want)
 		}
 	}
@@ -60,7 +62,7 @@ func TestAServerForEitherNameIsNoRouter(t *testing.T) {
 		r.dial = func(context.Context, string, string) (net.Conn, error) {
 			return net.Dial("tcp", server.Listener.Addr().String())
 		}
-		if got := r.blocks(t.Context(), Rule{}, "https://"+names[0], names[1]); got != want {
+		if got := r.blocks(t.Context(), outgoing.Rule{}, "https://"+names[0], names[1]); got != want {
 			t.Errorf("%s: blocks = %v, want %v", names, got, want)
 		}
 	}
@@ -71,7 +73,7 @@ func TestATimeoutIsRememberedUntilTheNameMoves(t *testing.T) {
 	r := routerOf(hosts, os.ErrDeadlineExceeded)
 	for _, address := range []string{home, home, other} {
 		hosts["old.example"] = address
-		if got := r.blocks(t.Context(), Rule{}, "https://old.example", "new.example"); got != (address == home) {
+		if got := r.blocks(t.Context(), outgoing.Rule{}, "https://old.example", "new.example"); got != (address == home) {
 			t.Errorf("at %s: blocks = %v, want %v", address, got, !got)
 		}
 		r.dial = nil // a second connection panics
@@ -79,7 +81,7 @@ func TestATimeoutIsRememberedUntilTheNameMoves(t *testing.T) {
 }
 
 func TestARuleForTorAllowsNoLookup(t *testing.T) {
-	for _, rule := range []Rule{{OnlyTor: true}, {Always: true}, {Torsocks: true}} {
+	for _, rule := range []outgoing.Rule{{OnlyTor: true}, {Always: true}, {Torsocks: true}} {
 		if new(router).blocks(t.Context(), rule, "https://old.example", "new.example") { // a lookup panics
 			t.Errorf("%+v: blocks = true, want false", rule)
 		}

@@ -1,4 +1,4 @@
-package outgoing
+package neterr
 
 import "golang.org/x/sys/windows"
 
