@@ -80,10 +80,6 @@ type Redis struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// ShortfallAdvice says how to end a shortfall of replicas.
-const ShortfallAdvice = "start the replicas, and allow the relay's user +wait. If one is gone for good, send SENTINEL RESET to each Sentinel, " +
-	"or lower the number that you have set. HOLDMAIL_REDIS_REPLICAS=off accepts mail that a failover can lose"
-
 // LeftBehind is a store that the relay has used before its settings were changed, and that has mail or cannot be read.
 // It may also be a store that had mail when another one took its place.
 type LeftBehind struct {

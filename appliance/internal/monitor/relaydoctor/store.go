@@ -20,7 +20,7 @@ func (f *findings) space(s status.Store, how status.Installation) {
 	// One cause shows in several figures, so only the most specific is reported.
 	switch {
 	case s.Redis != nil && s.Redis.Shortfall:
-		f.Wrong(problemkind.StoreFails, status.ShortfallAdvice, "new mail is refused: %s", s.Problem)
+		f.Wrong(problemkind.StoreFails, ShortfallAdvice, "new mail is refused: %s", s.Problem)
 	case s.Failing && s.Server != "":
 		f.Wrong(problemkind.StoreFails, "check that the Redis server runs and is configured as docs/redis.md says", "new mail is refused: %s", s.Problem)
 	case s.Failing:
@@ -132,3 +132,7 @@ func (f *findings) lostStore(s status.Store, how status.Installation) {
 	f.Wrong(problemkind.StoreLost, do+". Have the owners ask their senders to send again what is missing"+thenDismiss(how),
 		"the store in %s is a new one since %s: the mail, webhook deliveries and policies of the one before are lost", place, s.Lost.Local().Format(doctor.Minute)).LastAt(*s.Lost)
 }
+
+// ShortfallAdvice says how to end a shortfall of replicas.
+const ShortfallAdvice = "start the replicas, and allow the relay's user +wait. If one is gone for good, send SENTINEL RESET to each Sentinel, " +
+	"or lower the number that you have set. HOLDMAIL_REDIS_REPLICAS=off accepts mail that a failover can lose"

@@ -9,6 +9,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/relaydoctor"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
 	"github.com/holdmail/holdmail/appliance/status"
 )
@@ -118,7 +119,7 @@ func (t *table) store(s status.Store, now time.Time) {
 		t.row("PROBLEM", "%s", s.Problem)
 	}
 	if s.Redis != nil && s.Redis.Shortfall {
-		t.row("", "new mail is refused: %s", status.ShortfallAdvice)
+		t.row("", "new mail is refused: %s", relaydoctor.ShortfallAdvice)
 	}
 	if s.Lost != nil {
 		t.row("new store", "since %s; the one before was lost", s.Lost.Local().Format("2006-01-02 15:04"))
