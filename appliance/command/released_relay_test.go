@@ -26,6 +26,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pairing"
 )
@@ -101,8 +102,8 @@ func (h releasedHome) wantRestoredFiles(t testing.TB) []string {
 	} {
 		wantFile(t, filepath.Join(h.path, place), string(saved[entry].contents))
 	}
-	settings := config.Variables(string(releasedFile(t, h.path, "relay.env")))
-	for _, old := range config.Variables(string(saved["holdmail.env"].contents)) {
+	settings := envfile.Variables(string(releasedFile(t, h.path, "relay.env")))
+	for _, old := range envfile.Variables(string(saved["holdmail.env"].contents)) {
 		if want := strings.Replace(old, "/srv/holdmail", h.path+"/data", 1); !slices.Contains(settings, want) {
 			t.Errorf("settings = %q; want %s", settings, want)
 		}

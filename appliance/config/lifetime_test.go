@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 )
 
 const day = 24 * time.Hour
@@ -19,7 +21,7 @@ func TestALifetimeThatMayMeanMonthsIsRefusedWhenEnteredAndMonthsWhenStored(t *te
 		if err := CheckEntered(name, "6m"); err == nil || !strings.HasSuffix(err.Error(), advice) {
 			t.Errorf("%s: entering 6m gives %v, want an error that ends with %q", name, err, advice)
 		}
-		file, err := ParseFile("holdmail.env", []byte(name+"=6m\n"))
+		file, err := envfile.Parse("holdmail.env", []byte(name+"=6m\n"))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -14,13 +14,14 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookage"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/engineinfo"
 )
 
 // ErrInvalid means that the relay cannot start until someone corrects a setting.
-var ErrInvalid = errors.New("wrong settings")
+var ErrInvalid = envfile.ErrInvalid
 
 // Load returns the values of all settings, and warnings for the log. A flag overrides its
 // environment variable, and both override the default. An empty variable counts as unset.
@@ -241,7 +242,7 @@ func credential(env map[string]string) ([]seal.Setup, error) {
 	if folder == "" {
 		return nil, nil
 	}
-	text, err := readSaved(filepath.Join(folder, credentialName))
+	text, err := envfile.ReadSaved(filepath.Join(folder, credentialName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

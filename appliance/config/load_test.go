@@ -15,6 +15,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/storage"
 )
@@ -183,7 +184,7 @@ func TestEverySettingHasAVariableAndAFlag(t *testing.T) {
 
 func TestEachNameThatTheFileSuggestsTakesEffectThere(t *testing.T) {
 	loadLines := func(lines ...string) (Loaded, error) {
-		f, err := ParseFile("/etc/f", []byte(strings.Join(lines, "\n")))
+		f, err := envfile.Parse("/etc/f", []byte(strings.Join(lines, "\n")))
 		if err != nil {
 			t.Fatal(err)
 		}

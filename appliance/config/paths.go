@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 )
 
 // IsPath reports whether the value of the setting with the given variable may be the path of a file or a folder.
@@ -28,52 +28,17 @@ func IsRelative(name, value string) bool {
 }
 
 func (s setting) isRelative(value string) bool {
-	return s.holds.has(anyPath) && value != "" && !filepath.IsAbs(value) && !variablePattern().MatchString(value)
+	return s.holds.has(anyPath) && value != "" && !filepath.IsAbs(value) && !envfile.BeginsWithVariable(value)
 }
 
-var (
-	homePattern = lazy.Regexp(`^(~|\$HOME|\$\{HOME\})(/|$)`)
-	// variablePattern matches what a shell or a unit would replace at the start of a path.
-	variablePattern = lazy.Regexp(`^[~$%]`)
-	commentPattern  = lazy.Regexp(`\s#`)
-)
-
-// Path returns the value of an entry that is a path, with the home folder for ~ or $HOME at its start. That is the home
-// folder in which the file is, whoever reads it. The error says why another file cannot use them. On Windows it also replaces
-// each %NAME%.
-func (f File) Path(e Entry) (string, error) {
-	path, err := expand(e.Value, f.home)
-	if err != nil {
-		return e.Value, fmt.Errorf("%s: %s %w", f.Place(e.Line), e.Name, err)
-	}
-	return path, nil
-}
-
-// StartFolder returns the folder in which systemd starts the service of this file.
-func (f File) StartFolder() string { return cmp.Or(f.home, "/") }
-
-func expand(path, home string) (string, error) {
-	path, err := expandVariables(path)
-	if err != nil {
-		return "", err
-	}
-	switch start := homePattern().FindString(filepath.ToSlash(path)); {
-	case start != "" && home != "":
-		return filepath.Join(home, path[len(start):]), nil
-	case start != "":
-		return "", fmt.Errorf("begins with %s, but a system service has no home folder: write the full path", strings.TrimSuffix(start, "/"))
-	case variablePattern().MatchString(path):
-		return "", fmt.Errorf("is %q, but only %s are expanded: write the full path", withoutPassword(path), whatIsExpanded)
-	}
-	return path, nil
-}
+var commentPattern = lazy.Regexp(`\s#`)
 
 // environmentPath returns the path that a flag or a variable means, and a warning if it is probably a mistake. A ~ stays
 // if an earlier version has made a folder of that name.
 func (s setting) environmentPath(text, home string) (path, warning string) {
-	if filepath.IsAbs(home) && home != "/" && homePattern().MatchString(text) { // other paths may be on a disk that hangs
+	if filepath.IsAbs(home) && home != "/" && envfile.BeginsWithHome(text) { // other paths may be on a disk that hangs
 		if _, err := os.Lstat(text); err != nil {
-			text, _ = expand(text, home)
+			text, _ = envfile.Expand(text, home)
 		}
 	}
 	shown := text
@@ -88,7 +53,7 @@ func (s setting) environmentPath(text, home string) (path, warning string) {
 		warning = fmt.Sprintf("%s is %q: the quote is part of the path", s, shown)
 	case commentPattern().MatchString(text):
 		warning = fmt.Sprintf("%s is %q: the # and everything after it are part of the path, not a comment", s, shown)
-	case variablePattern().MatchString(text):
+	case envfile.BeginsWithVariable(text):
 		warning = fmt.Sprintf("%s is %q: its %s is part of the name, and is not expanded", s, shown, text[:1])
 	case text != strings.TrimSpace(text):
 		warning = fmt.Sprintf("%s is %q: the white space around it is part of the path", s, shown)

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/storage/engineinfo"
 )
 
@@ -22,34 +22,24 @@ func IsSecretURL(name string) bool {
 // and is too short to confirm a guess.
 func (s setting) shown(text string) string {
 	if !s.holds.has(secret) || text == "" {
-		return withoutPassword(text)
+		return spelling.WithoutPassword(text)
 	}
 	sum := sha256.Sum256([]byte(text))
 	return fmt.Sprintf("(secret %x)", sum[:2])
 }
 
-var (
-	userPattern     = lazy.Regexp(`^([^:]*://)(?s:.*)@|^[^@]*:(?s:.*)@`)
-	passwordPattern = lazy.Regexp(`(?is)(pass(?:word)?=).*|^([^:]*://[^:/@\[]*:)[^0-9@][^@]*$`)
-)
-
-// withoutPassword removes the user and the passwords of a URL, also of a malformed one, for the log.
-func withoutPassword(text string) string {
-	return userPattern().ReplaceAllString(passwordPattern().ReplaceAllString(text, "$1$2..."), "$1...@")
-}
-
-// withoutLogin is like withoutPassword for the URL of a Redis server. It keeps the parameters that say where the mail is, and
+// withoutLogin is like spelling.WithoutPassword for the URL of a Redis server. It keeps the parameters that say where the mail is, and
 // hides the others, because one that is misspelt may be a password.
 func withoutLogin(url string) string {
 	if engineinfo.ShownRedisURL(url) == "" {
-		return withoutPassword(url)
+		return spelling.WithoutPassword(url)
 	}
 	start, query, has := strings.Cut(url, "?")
 	if at := strings.LastIndex(start, "@"); at >= 0 && !strings.Contains(start, "://") {
 		start = "..." + start[at:]
 	}
 	if !has {
-		return withoutPassword(start)
+		return spelling.WithoutPassword(start)
 	}
 	query, master, _ := strings.Cut(query, "#")
 	pairs := strings.Split(query, "&")
@@ -62,7 +52,7 @@ func withoutLogin(url string) string {
 			pairs[i] = name + "=..."
 		}
 	}
-	return strings.TrimSuffix(withoutPassword(start)+"?"+strings.Join(pairs, "&")+"#"+master, "#")
+	return strings.TrimSuffix(spelling.WithoutPassword(start)+"?"+strings.Join(pairs, "&")+"#"+master, "#")
 }
 
 // withoutSecrets hides passwords and secret URLs, and shows a setup code as the name of its key.

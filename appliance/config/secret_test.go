@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 )
 
 // Only the relay has these settings.
@@ -32,7 +34,7 @@ func TestSecretURLsAreInNoMessage(t *testing.T) {
 func TestAWarningAboutAPathShowsNoPassword(t *testing.T) {
 	for _, value := range []string{`redis://:Hq3x@host/?name="`, "redis://:Hq3x@host/0 # the old one", "$USER:Hq3x@host"} {
 		_, warnings, err := loadFrom(Flags{}, map[string]string{"ARCHON_REDIS_URL": value, "HOME": "/home/ann"}, nil)
-		_, inFile := File{}.Path(Entry{Name: "ARCHON_REDIS_URL", Value: value})
+		_, inFile := envfile.File{}.Path(envfile.Entry{Name: "ARCHON_REDIS_URL", Value: value})
 		if all := fmt.Sprint(warnings, err, inFile); strings.Contains(all, "Hq3x") || !strings.Contains(all, "ARCHON_REDIS_URL") {
 			t.Errorf("%s gives %s; want a message without the password", value, all)
 		}

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 )
 
 func TestNamesOfSettingsAreUnique(t *testing.T) {
@@ -29,7 +31,7 @@ func TestTheInstalledSettingsFileStaysAsItWasReleased(t *testing.T) {
 	if sum := fmt.Sprintf("%x", sha256.Sum256(text)); err != nil || sum != "a03f2897e642f97161e7e91b282aaf0a942ee761de138f8d73ed5981031c534a" {
 		t.Errorf("the file has the SHA-256 %s (%v), not that of release 2", sum, err)
 	}
-	for _, variable := range Variables(strings.ReplaceAll(string(text), "\n#ARCHON", "\nARCHON")) {
+	for _, variable := range envfile.Variables(strings.ReplaceAll(string(text), "\n#ARCHON", "\nARCHON")) {
 		name, value, _ := strings.Cut(variable, "=")
 		if s, _ := find(name); s.defaultValue != value {
 			t.Errorf("the file has %s, but the default is %q", variable, s.defaultValue)

@@ -2,9 +2,7 @@ package config
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -14,6 +12,7 @@ import (
 	"sync"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 )
 
 // Sources are where the settings of a relay come from. A flag overrides the environment, and that overrides the file.
@@ -21,7 +20,7 @@ import (
 type Sources struct {
 	Flags   Flags
 	Environ []string // variables in the form of os.Environ
-	File    File
+	File    envfile.File
 	// IsEmpty reports whether the store that a Config names keeps nothing. If it is nil, Load never takes
 	// systemd's reading of the file.
 	IsEmpty func(Config) (bool, error)
@@ -96,7 +95,7 @@ func (s Sources) merge() merged {
 	for _, p := range f.Problems {
 		problem(p.Line, p.Cause)
 	}
-	last, literal := lastEntries(f.Entries), [2]map[string]Entry{lastEntries(f.literal[0]), lastEntries(f.literal[1])}
+	last, literal := envfile.LastEntries(f.Entries), [2]map[string]envfile.Entry{envfile.LastEntries(f.Literal[0]), envfile.LastEntries(f.Literal[1])}
 	table := sync.OnceValue(func() []setting { return settings(new(Config)) })
 	for _, e := range f.Entries {
 		if last[e.Name] != e {
@@ -133,24 +132,6 @@ func (s Sources) merge() merged {
 		}
 	}
 	return m
-}
-
-// fileCredential is the name of the systemd credential with a copy of the settings file.
-const fileCredential = "holdmail.env"
-
-// ReadServiceFile is like ReadFile. If the service cannot open the file, it reads the copy that systemd passes as a
-// credential.
-func ReadServiceFile(path string, environ []string) (File, error) {
-	saved, err := readSaved(path)
-	if folder := parseEnviron(environ)["CREDENTIALS_DIRECTORY"]; err != nil && folder != "" {
-		if copied, errCopy := readSaved(filepath.Join(folder, fileCredential)); errCopy == nil {
-			saved, err = copied, nil
-		}
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return File{Name: path}, err
-	}
-	return ParseFile(path, saved)
 }
 
 // Export puts the variables that the file has for Go and the libraries, such as SSL_CERT_FILE, into the environment of

@@ -15,13 +15,14 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 )
 
 // loadFile loads a settings file in a home folder. A store has mail if its database has a byte, and Redis is down.
 func loadFile(t *testing.T, home, text string, environ ...string) config.Loaded {
 	t.Helper()
 	t.Setenv("HOME", home)
-	f, err := config.ParseFile(filepath.Join(home, ".config/holdmail/holdmail.env"), []byte(text))
+	f, err := envfile.Parse(filepath.Join(home, ".config/holdmail/holdmail.env"), []byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -239,7 +240,7 @@ func TestALineThatMisleadsIsNamed(t *testing.T) {
 		"HOLDMAIL_DATA=$STATE_DIRECTORY/mail":           "write the full path",
 		"A=" + strings.Repeat("1", 1<<17):               "too long",
 	} {
-		f, err := config.ParseFile("/etc/f", []byte("GOMAXPROCS=1\n"+line+"\nHTTPS_PROXY=http://h\n"))
+		f, err := envfile.Parse("/etc/f", []byte("GOMAXPROCS=1\n"+line+"\nHTTPS_PROXY=http://h\n"))
 		said := fmt.Sprint(err)
 		if err == nil {
 			loaded, err := config.Sources{File: f, Environ: []string{"HOME=/root"}}.Load()

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/engineinfo"
 )
@@ -37,17 +38,18 @@ func (s Sources) keepMail(m *merged) (changed map[string]string) {
 	if s.IsEmpty == nil {
 		return nil
 	}
-	changed = s.keepMailOf(s.File.literal[0], m)
-	if changed == nil && !slices.Equal(s.File.literal[0], s.File.literal[1]) {
-		changed = s.keepMailOf(s.File.literal[1], m)
+	changed = s.keepMailOf(s.File.Literal[0], m)
+	if changed == nil && !slices.Equal(s.File.Literal[0], s.File.Literal[1]) {
+		changed = s.keepMailOf(s.File.Literal[1], m)
 	}
 	return changed
 }
 
-func (s Sources) keepMailOf(entries []Entry, m *merged) (changed map[string]string) {
+func (s Sources) keepMailOf(entries []envfile.Entry, m *merged) (changed map[string]string) {
 	changed = map[string]string{}
+	last := envfile.LastEntries(entries)
 	for _, name := range storeVariables() {
-		if literal, _ := lastEntry(entries, name); m.places[name] != "" && (literal.Value != m.env[name] || m.refused[name] != nil) {
+		if literal := last[name]; m.places[name] != "" && (literal.Value != m.env[name] || m.refused[name] != nil) {
 			changed[name] = literal.Value
 		}
 	}
@@ -173,7 +175,7 @@ func readNote(folder, name string) string {
 	if stat, err := os.Lstat(path); err != nil || !stat.Mode().IsRegular() || folder == "" {
 		return ""
 	}
-	text, _ := readSaved(path)
+	text, _ := envfile.ReadSaved(path)
 	return string(text)
 }
 

@@ -3,16 +3,16 @@
 package test
 
 import (
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/holdmail/holdmail/appliance/config"
 )
 
 // randomSettings returns a file of which most lines begin like an assignment.
@@ -33,11 +33,31 @@ func randomSettings(r *rand.Rand) (text string) {
 // in a backslash.
 var beyondSystemd = regexp.MustCompile("export|\ufeff|\\s#|\r|[#;].*\\\\\n")
 
-// environWith returns the variables A, B and C of a relay that gets some from systemd and then reads the file.
-func environWith(t *testing.T, f config.File, passed []string) []string {
+// settingsReader builds the program that reads a settings file as the relay does.
+func settingsReader(t *testing.T) string {
 	t.Helper()
-	loaded, _ := config.Sources{File: f, Environ: passed}.Load() // has no data folder
-	return slices.DeleteFunc(loaded.Environ, func(v string) bool { return !isABC(v) })
+	program := filepath.Join(t.TempDir(), "readsettings")
+	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", program, "../../appliance/internal/tests/readsettings").CombinedOutput(); err != nil {
+		t.Fatalf("building readsettings: %v\n%s", err, out)
+	}
+	return program
+}
+
+// environWith returns the variables A, B and C of a relay that gets some from systemd and then reads the file.
+func environWith(t *testing.T, reader, file string, passed []string) (environ []string, hasProblems bool) {
+	t.Helper()
+	var read struct {
+		Environ     []string
+		HasProblems bool
+	}
+	out, err := exec.CommandContext(t.Context(), reader, append([]string{file}, passed...)...).CombinedOutput()
+	if err == nil {
+		err = json.Unmarshal(out, &read)
+	}
+	if err != nil {
+		t.Fatalf("reading %s: %v\n%s", file, err, out)
+	}
+	return slices.DeleteFunc(read.Environ, func(v string) bool { return !isABC(v) }), read.HasProblems
 }
 
 var isABC = regexp.MustCompile(`^[ABC]=`).MatchString
@@ -49,23 +69,23 @@ func compareWithSystemd(t *testing.T, b box) {
 		b.write(t, fmt.Sprintf("root/files/%d", i), texts[i])
 	}
 	b.run(t, `for f in /root/files/*; do systemd-run --quiet --wait -p EnvironmentFile=$f -p StandardOutput=file:$f.env env -0; done`)
-	equal := 0
+	reader, equal := settingsReader(t), 0
 	for i, text := range texts {
-		out, err := os.ReadFile(b.path(fmt.Sprintf("root/files/%d.env", i)))
-		f, errParse := config.ParseFile("f", []byte(text))
-		if err != nil || errParse != nil {
-			t.Fatal(err, errParse)
+		file := b.path(fmt.Sprintf("root/files/%d", i))
+		out, err := os.ReadFile(file + ".env")
+		if err != nil {
+			t.Fatal(err)
 		}
 		passed := slices.DeleteFunc(strings.Split(string(out), "\x00"), func(v string) bool { return !isABC(v) })
 		slices.Sort(passed)
-		alone := environWith(t, f, nil)
-		if !beyondSystemd.MatchString(text) && f.Problems == nil {
+		alone, hasProblems := environWith(t, reader, file, nil)
+		if !beyondSystemd.MatchString(text) && !hasProblems {
 			if equal++; !slices.Equal(alone, passed) {
 				t.Errorf("%q is %q, and for systemd %q", text, alone, passed)
 			}
 		}
 		// What systemd makes of a line must not pass for a variable that overrides the file.
-		service := environWith(t, f, passed)
+		service, _ := environWith(t, reader, file, passed)
 		if slices.ContainsFunc(alone, func(v string) bool { return !slices.Contains(service, v) }) {
 			t.Errorf("%q is %q for a command, and %q for the service", text, alone, service)
 		}

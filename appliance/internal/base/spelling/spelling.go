@@ -1,6 +1,8 @@
 // Package spelling parses sizes, durations, switches and choices as people type them, and checks URLs. Settings, flags
 // and the options of hooks all use it, so a value has the same spellings everywhere.
 //
+// It also finds the name that a misspelt one means, and writes sizes and URLs for messages.
+//
 // It knows no bounds and no defaults. Its errors give the cause, and do not quote the text.
 package spelling
 

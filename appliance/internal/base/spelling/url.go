@@ -71,3 +71,13 @@ func isPort(text string) bool {
 	n, err := strconv.ParseUint(text, 10, 16)
 	return err == nil && n > 0
 }
+
+var (
+	userPattern     = lazy.Regexp(`^([^:]*://)(?s:.*)@|^[^@]*:(?s:.*)@`)
+	passwordPattern = lazy.Regexp(`(?is)(pass(?:word)?=).*|^([^:]*://[^:/@\[]*:)[^0-9@][^@]*$`)
+)
+
+// WithoutPassword removes the user and the passwords of a URL, also of a malformed one, for the log.
+func WithoutPassword(text string) string {
+	return userPattern().ReplaceAllString(passwordPattern().ReplaceAllString(text, "$1$2..."), "$1...@")
+}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/filelock"
 )
@@ -130,7 +131,7 @@ func (r Relay) plan(c Change) (text string, before, after config.Loaded, err err
 	if text, err = r.Edit(c.Set); err != nil {
 		return "", before, after, err
 	}
-	file, err := config.ParseFile(r.File, []byte(text))
+	file, err := envfile.Parse(r.File, []byte(text))
 	if err != nil {
 		return "", before, after, err
 	}
@@ -227,7 +228,7 @@ func (r Relay) Edit(set map[string]string) (string, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
-	if _, err := config.ParseFile(r.File, saved); err != nil {
+	if _, err := envfile.Parse(r.File, saved); err != nil {
 		return "", err
 	}
 	text := withValues(string(saved), set)
@@ -236,7 +237,7 @@ func (r Relay) Edit(set map[string]string) (string, error) {
 		return text, nil
 	}
 	// In UTF-8, systemd may read lines that it has ignored, and the relay would then leave its mail behind.
-	file, err := config.ParseFile(r.File, []byte(text))
+	file, err := envfile.Parse(r.File, []byte(text))
 	after, _ := r.load(file, r.stores.IsEmpty)
 	for name := range before.Literal {
 		if _, changed := set[name]; !changed && (after.Config.Store() != before.Config.Store() || after.Config.DataFolder != before.Config.DataFolder) {
@@ -249,9 +250,9 @@ func (r Relay) Edit(set map[string]string) (string, error) {
 func withValues(text string, set map[string]string) string {
 	for _, name := range slices.Sorted(maps.Keys(set)) {
 		if set[name] == "" {
-			text = config.RemoveVariable(text, name)
+			text = envfile.RemoveVariable(text, name)
 		} else {
-			text = config.SetVariable(text, name, set[name])
+			text = envfile.SetVariable(text, name, set[name])
 		}
 	}
 	return text

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -65,18 +66,18 @@ func (r Relay) read(isEmpty func(config.Config) (bool, error)) (config.Loaded, e
 	return loaded, err
 }
 
-// knownFiles has a *paths.Cache[config.File] for each path. read --follow looks for the relay before each new connection.
+// knownFiles has a *paths.Cache[envfile.File] for each path. read --follow looks for the relay before each new connection.
 var knownFiles sync.Map
 
 // readFile returns the settings file, which it reads again only after a change.
-func (r Relay) readFile() (config.File, error) {
-	known, _ := knownFiles.LoadOrStore(r.File, new(paths.Cache[config.File]))
-	file, err := known.(*paths.Cache[config.File]).Get(func() (config.File, error) { return config.ReadFile(r.File) }, r.File)
+func (r Relay) readFile() (envfile.File, error) {
+	known, _ := knownFiles.LoadOrStore(r.File, new(paths.Cache[envfile.File]))
+	file, err := known.(*paths.Cache[envfile.File]).Get(func() (envfile.File, error) { return envfile.Read(r.File) }, r.File)
 	file.Entries, file.Problems = slices.Clone(file.Entries), slices.Clone(file.Problems)
 	return file, err
 }
 
-func (r Relay) load(file config.File, isEmpty func(config.Config) (bool, error)) (config.Loaded, error) {
+func (r Relay) load(file envfile.File, isEmpty func(config.Config) (bool, error)) (config.Loaded, error) {
 	var inFile []string
 	for i, e := range file.Entries {
 		inFile = append(inFile, e.Name)

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
@@ -27,7 +28,7 @@ func ParseVariables(assignments []string) Variables {
 }
 
 // FileVariables returns the variables that the text of a settings file sets.
-func FileVariables(text string) Variables { return ParseVariables(config.Variables(text)) }
+func FileVariables(text string) Variables { return ParseVariables(envfile.Variables(text)) }
 
 // ReadVariables returns the variables of a settings file, which may be missing. It fails if the file is not text.
 func ReadVariables(path string) (Variables, error) {
@@ -35,7 +36,7 @@ func ReadVariables(path string) (Variables, error) {
 	if err != nil {
 		return Variables{}, err
 	}
-	_, err = config.ParseFile(path, []byte(text))
+	_, err = envfile.Parse(path, []byte(text))
 	return FileVariables(text), err
 }
 

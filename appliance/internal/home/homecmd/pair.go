@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
@@ -22,6 +21,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/keyfile"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/storage/durable"
@@ -156,7 +156,7 @@ func (p Pair) saveRelay(address string) error {
 		return err
 	}
 	address = strings.TrimRight(address, "/")
-	err = editPrivate(path, func(text string) string { return config.SetVariable(text, settings.RelayVariable, address) })
+	err = editPrivate(path, func(text string) string { return envfile.SetVariable(text, settings.RelayVariable, address) })
 	if err != nil {
 		return fmt.Errorf("saving the URL of the relay: %w", err)
 	}

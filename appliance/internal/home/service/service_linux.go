@@ -10,10 +10,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/systemd"
@@ -74,7 +74,7 @@ func TurnOffCommand() string { return kind().Service("stop") + "-pull" }
 
 // unitUser returns the name of the user in the text of a unit, or "".
 func unitUser(text string) (name string) {
-	for _, line := range config.Variables(text) {
+	for _, line := range envfile.Variables(text) {
 		if value, ok := strings.CutPrefix(line, "User="); ok {
 			name = value
 		}

@@ -18,11 +18,12 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 )
 
 // settingsFile is pull.env together with the environment, as one command sees them.
 type settingsFile struct {
-	config.File
+	envfile.File
 	flags      map[string]*kong.Flag // of all commands, by their variables
 	typed      map[string]bool       // the variables whose flags are on the command line
 	values     map[string]string     // that take the place of the environment's
@@ -41,7 +42,7 @@ type Problem struct {
 
 // readSettings reads the file at path, which may be missing, and checks it and the environment.
 func readSettings(path string, command *kong.Context) *settingsFile {
-	file, err := config.ReadFile(path)
+	file, err := envfile.Read(path)
 	f := &settingsFile{File: file, flags: ownFlags(command.Model.Node), typed: typedFlags(command), values: map[string]string{}}
 	if err != nil {
 		f.problems = append(f.problems, Problem{error: errors.New(strings.TrimPrefix(err.Error(), config.ErrInvalid.Error()+": ")), Stops: true})
@@ -71,10 +72,10 @@ func readSettings(path string, command *kong.Context) *settingsFile {
 }
 
 // environment returns the variables of the environment as entries without a line.
-func environment() (all []config.Entry) {
+func environment() (all []envfile.Entry) {
 	for _, variable := range slices.Sorted(slices.Values(os.Environ())) {
 		name, value, _ := strings.Cut(variable, "=")
-		all = append(all, config.Entry{Name: systemName(name), Value: value})
+		all = append(all, envfile.Entry{Name: systemName(name), Value: value})
 	}
 	return all
 }
@@ -105,7 +106,7 @@ func typedFlags(command *kong.Context) map[string]bool {
 }
 
 // isInForce reports whether no flag, no variable of the environment and no later line overrides an entry.
-func (f *settingsFile) isInForce(e config.Entry) bool {
+func (f *settingsFile) isInForce(e envfile.Entry) bool {
 	if f.typed[e.Name] {
 		return false
 	}
@@ -114,7 +115,7 @@ func (f *settingsFile) isInForce(e config.Entry) bool {
 }
 
 // take checks the value of an entry, and keeps it unless it is wrong.
-func (f *settingsFile) take(e config.Entry) {
+func (f *settingsFile) take(e envfile.Entry) {
 	if e.Value == "" {
 		return
 	}
@@ -130,7 +131,7 @@ func (f *settingsFile) take(e config.Entry) {
 	}
 }
 
-func (f *settingsFile) checkValue(e config.Entry) error {
+func (f *settingsFile) checkValue(e envfile.Entry) error {
 	if _, err := spelling.UnambiguousAge(e.Value); err != nil && e.Name == LogDaysVariable {
 		f.note(f.errorAt(e, fmt.Errorf("%w; until then it counts as months", err)), false)
 	}
@@ -156,7 +157,7 @@ func (f *settingsFile) note(err error, stops bool) {
 }
 
 // errorAt puts the name and the place of an entry before err. It returns nil for nil.
-func (f *settingsFile) errorAt(e config.Entry, err error) error {
+func (f *settingsFile) errorAt(e envfile.Entry, err error) error {
 	switch {
 	case err == nil:
 		return nil
@@ -197,7 +198,7 @@ func (f *settingsFile) isPath(name string) bool {
 }
 
 // expand returns the value of an entry, with the home folder for ~ and $HOME in a path.
-func (f *settingsFile) expand(e config.Entry) (string, error) {
+func (f *settingsFile) expand(e envfile.Entry) (string, error) {
 	if !f.isPath(e.Name) {
 		return e.Value, nil
 	}
@@ -231,9 +232,9 @@ func (f *settingsFile) isForeign(path string) bool {
 
 // formerFolders returns the folders that an entry may have meant when ~ and a comment were parts of a path. The service
 // starts in the home folder.
-func (f *settingsFile) formerFolders(e config.Entry) []string {
+func (f *settingsFile) formerFolders(e envfile.Entry) []string {
 	literal := e.Value
-	if home, err := f.Path(config.Entry{Value: "~"}); err == nil && !filepath.IsAbs(literal) {
+	if home, err := f.Path(envfile.Entry{Value: "~"}); err == nil && !filepath.IsAbs(literal) {
 		literal = home + "/" + literal
 	}
 	all := []string{literal}

@@ -10,7 +10,9 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 )
 
 var (
@@ -35,7 +37,7 @@ func connectionVariables() []string {
 }
 
 // checkName notes a problem if the name of an entry is probably misspelt, and reports whether it is not.
-func (f *settingsFile) checkName(e config.Entry) bool {
+func (f *settingsFile) checkName(e envfile.Entry) bool {
 	inFile := e.Line > 0
 	if inFile && gluedProxy().MatchString(e.Value) {
 		f.note(f.errorAt(e, errors.New("its value contains a proxy setting: put that setting on a line of its own")), true)
@@ -62,7 +64,7 @@ func (f *settingsFile) checkName(e config.Entry) bool {
 }
 
 // misspelt notes that the name of an entry is unknown. The nearest known one may be "".
-func (f *settingsFile) misspelt(e config.Entry, nearest string) {
+func (f *settingsFile) misspelt(e envfile.Entry, nearest string) {
 	cause := errors.New("it is not a setting of this version")
 	if nearest != "" {
 		cause = fmt.Errorf("%w; did you mean %s?", cause, nearest)
@@ -80,7 +82,7 @@ func (f *settingsFile) nearest(name string) string {
 			rests = append(rests, strings.TrimPrefix(strings.TrimPrefix(variable, "HOLDMAIL_"), "PULL_"))
 		}
 		rest, hasPrefix := strings.CutPrefix(rest, "PULL_")
-		near := config.Nearest(rest, rests)
+		near := spelling.Nearest(rest, rests)
 		if near != "" {
 			return own[slices.Index(rests, near)]
 		}
@@ -88,7 +90,7 @@ func (f *settingsFile) nearest(name string) string {
 			own = slices.DeleteFunc(own, isProxy)
 		}
 	}
-	near := cmp.Or(config.Nearest(name, own), config.Nearest(name, connectionVariables()))
+	near := cmp.Or(spelling.Nearest(name, own), spelling.Nearest(name, connectionVariables()))
 	if near == "HTTP_PROXY" {
 		return "HTTPS_PROXY" // see whyIgnored
 	}
@@ -96,7 +98,7 @@ func (f *settingsFile) nearest(name string) string {
 }
 
 // whyIgnored returns an error if holdmail ignores an entry of the file although its name is not misspelt.
-func (f *settingsFile) whyIgnored(e config.Entry) error {
+func (f *settingsFile) whyIgnored(e envfile.Entry) error {
 	switch {
 	case e.Line == 0, e.Value == "", f.flags[e.Name] != nil:
 		return nil

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 )
 
 // isProxy reports whether a variable names a proxy.
@@ -37,8 +37,8 @@ func (f *settingsFile) hasProxyForRelay() bool {
 var proxyMention = lazy.Regexp(`(?i)prox|sock|:9[01]50\b`)
 
 // mayHideProxy reports whether a line that cannot be read mentions a proxy, or continues the line of one.
-func (f *settingsFile) mayHideProxy(p config.Problem) bool {
-	return proxyMention().MatchString(p.Text) || slices.ContainsFunc(f.Entries, func(e config.Entry) bool {
+func (f *settingsFile) mayHideProxy(p envfile.Problem) bool {
+	return proxyMention().MatchString(p.Text) || slices.ContainsFunc(f.Entries, func(e envfile.Entry) bool {
 		return isProxy(e.Name) && e.Value == "" && e.Line == p.Line-1
 	})
 }

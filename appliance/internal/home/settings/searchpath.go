@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 )
 
 // inheritedPath stands for the folders of the environment's PATH.
@@ -13,7 +13,7 @@ const inheritedPath = "$PATH"
 
 // takeSearchPath takes in a line for PATH. Unlike other variables, it adds to the environment's value, which always exists.
 // Its folders come first, unless the line says otherwise with $PATH.
-func (f *settingsFile) takeSearchPath(e config.Entry) {
+func (f *settingsFile) takeSearchPath(e envfile.Entry) {
 	before := f.searchPath
 	if before == nil {
 		before = []string{inheritedPath}

@@ -10,9 +10,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed/installedtest"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 )
 
 // newHome gives the test a home folder as its current one, with a text in pull.env.
@@ -76,7 +76,7 @@ func TestCertificateVariablesWithoutEffectAreNamed(t *testing.T) {
 
 func TestANameInTheEnvironmentIsReadLikeOneInTheFile(t *testing.T) {
 	const name = "Https_Proxy"
-	if got, want := []string{systemName(name) + "=a"}, config.Variables(name+"=a\n"); !slices.Equal(got, want) {
+	if got, want := []string{systemName(name) + "=a"}, envfile.Variables(name+"=a\n"); !slices.Equal(got, want) {
 		t.Errorf("the environment has %q, want %q as from a file", got, want)
 	}
 }

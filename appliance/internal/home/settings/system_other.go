@@ -6,8 +6,8 @@ import (
 	"os"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 )
 
 // readsCertificateVariables is false, because Go leaves it to the system to check a certificate.
@@ -22,7 +22,7 @@ func DropEnvironment() error {
 	if err != nil {
 		return err
 	}
-	file, _ := config.ReadFile(path) // pull reports the error
+	file, _ := envfile.Read(path) // pull reports the error
 	for _, e := range environment() {
 		if !isOwn(e.Name) && !isProxy(e.Name) && !strings.EqualFold(e.Name, "NO_PROXY") {
 			continue

@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
 	"github.com/holdmail/holdmail/appliance/internal/operator/torcmd"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -54,7 +55,7 @@ func findWhole(ctx context.Context, s relaycli.ServiceSettings, socket string) (
 		r.add(environment.Only(config.Names()...))
 	}
 	r.addRunning(ctx, socket)
-	file, err := config.ParseFile(r.SettingsFile, []byte(r.Settings))
+	file, err := envfile.Parse(r.SettingsFile, []byte(r.Settings))
 	if err != nil {
 		return r, err
 	}
@@ -79,7 +80,7 @@ func (r wholeRelay) ownOnionFolder() string {
 
 // resolvedPaths returns the absolute form of each relative or abbreviated path in a settings file, by variable.
 func resolvedPaths(path string, loaded config.Loaded) map[string]string {
-	file, _ := config.ReadFile(path) // the caller reads it as well
+	file, _ := envfile.Read(path) // the caller reads it as well
 	paths := map[string]string{}
 	for _, s := range loaded.Config.Settings {
 		if e, ok := file.Lookup(s.Name); ok && config.IsPath(s.Name) && filepath.IsAbs(s.Value) && !filepath.IsAbs(e.Value) && e.Value != "" && e.Value != "auto" {
@@ -113,7 +114,7 @@ func (r *wholeRelay) set(v installed.Variables) {
 		switch {
 		case present.Has(name) && present[name] == v[name]:
 		case present.Has(name) && slices.Contains(known, name):
-			r.Settings = config.SetVariable(r.Settings, name, v[name])
+			r.Settings = envfile.SetVariable(r.Settings, name, v[name])
 		default:
 			added[name] = v[name]
 		}
@@ -141,7 +142,7 @@ func (r *wholeRelay) addInForce(values []control.Setting) {
 		case r.System && isFile, hidden && !installed.FileVariables(r.Settings).Has(s.Name):
 			r.Unknown = append(r.Unknown, s.Name)
 		case !hidden:
-			r.Settings = config.SetVariable(r.Settings, s.Name, s.Value)
+			r.Settings = envfile.SetVariable(r.Settings, s.Name, s.Value)
 		}
 	}
 }

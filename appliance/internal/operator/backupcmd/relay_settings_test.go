@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 )
 
 func TestFlagsOfTheServiceAreSettingsOfItsBackup(t *testing.T) {
@@ -26,7 +27,7 @@ func TestFlagsOfTheServiceAreSettingsOfItsBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []string{"ARCHON_DIDCOMM_PORT=4300", "HOLDMAIL_LOG_LEVEL=warn", "HOLDMAIL_MAILBOXES=/etc/my family", "PORT=4300"}
-	if got := slices.Sorted(slices.Values(config.Variables(r.Settings))); !slices.Equal(got, want) {
+	if got := slices.Sorted(slices.Values(envfile.Variables(r.Settings))); !slices.Equal(got, want) {
 		t.Errorf("the settings are %q, want %q", got, want)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/relay/owners"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 )
 
 const ownersSetting = "HOLDMAIL_MAILBOXES"
@@ -68,7 +69,7 @@ func socketNote(variable string) string {
 
 // variables returns the values of the variables in the settings file.
 func (m move) variables() map[string]string {
-	file, _ := config.ReadFile(m.relay.File) // planMove has read it
+	file, _ := envfile.Read(m.relay.File) // planMove has read it
 	all := map[string]string{}
 	for _, variable := range m.settings.Environ {
 		name, value, _ := strings.Cut(variable, "=")

@@ -25,6 +25,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
 	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
 
@@ -46,7 +47,7 @@ func Find(relay config.Config) (Pull, bool) {
 	if p.isOfAnotherUser() {
 		path = p.inHome(".config/holdmail/pull.env")
 	}
-	file, _ := config.ReadFile(path) // a file that cannot be read names no relay
+	file, _ := envfile.Read(path) // a file that cannot be read names no relay
 	saved, _ := file.Lookup(settings.RelayVariable)
 	err = p.relay.UnmarshalBinary([]byte(saved.Value))
 	return p, err == nil && p.calls(relay)

@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/operator/wholebackup"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
@@ -210,7 +211,7 @@ func settingsWithoutSecrets(text string) (public string, omitted []string) {
 		case installed.IsPrivate(name, value) || !slices.Contains(known, name) || secretValue().MatchString(value) && name != ownersVariable:
 			omitted = append(omitted, name)
 		default:
-			public = config.SetVariable(public, name, value)
+			public = envfile.SetVariable(public, name, value)
 		}
 	}
 	return public, omitted

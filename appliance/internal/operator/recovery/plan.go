@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/operator/wholebackup"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 )
 
 // Plan is what a restore writes. All its paths are places of the relay on this machine.
@@ -51,7 +52,7 @@ func (r Relay) plan(backup Content, chooseFolder func(*planner)) (Plan, error) {
 	if err := backup.checkSizes(); err != nil {
 		return Plan{}, err
 	}
-	if _, err := config.ParseFile(settingsEntry, text); err != nil {
+	if _, err := envfile.Parse(settingsEntry, text); err != nil {
 		return Plan{}, fmt.Errorf("the backup cannot be used: %w", err)
 	}
 	p := planner{relay: r, backup: backup, old: installed.FileVariables(string(text)), present: installed.FileVariables(r.Settings)}
@@ -78,7 +79,7 @@ func (r Relay) plan(backup Content, chooseFolder func(*planner)) (Plan, error) {
 // maxSettingsBytes limits the files of a backup that are parsed like settings, which takes many times their size.
 const maxSettingsBytes = 1 << 20
 
-// checkSizes returns an error if such a file is too long. config.ParseFile checks the settings file itself.
+// checkSizes returns an error if such a file is too long. envfile.Parse checks the settings file itself.
 func (c Content) checkSizes() error {
 	for entry, text := range c.Files {
 		if len(text) > maxSettingsBytes && (entry == nightlyEntry || entry == credentialEntry || strings.HasPrefix(entry, dropInEntries)) {
@@ -108,7 +109,7 @@ func (p *planner) load() (err error) {
 	if p.relay.System {
 		environ = append(environ, "RUNTIME_DIRECTORY="+installed.RuntimeFolder())
 	}
-	environ = append(environ, config.Variables(p.Settings)...)
+	environ = append(environ, envfile.Variables(p.Settings)...)
 	p.Config, _, err = config.Load(config.Flags{}, environ)
 	return err
 }

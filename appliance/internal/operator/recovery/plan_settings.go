@@ -13,13 +13,14 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 )
 
 var (
 	// harmless matches the variables that cannot make a program run other code. The commands that the service runs as
 	// root get all of its variables.
 	harmless = lazy.Regexp(`^((HOLDMAIL|ARCHON|CONCH)_[A-Z0-9_]+|GO(GC|MAXPROCS|MEMLIMIT)|TZ|SSL_CERT_FILE|(?i:(https?|all|no)_proxy))$`)
-	// plainText matches a settings file that systemd, a shell and config.Variables cannot read differently.
+	// plainText matches a settings file that systemd, a shell and envfile.Variables cannot read differently.
 	plainText = lazy.Regexp(`^((#([^\pC]*[^\pC\\])?|[A-Za-z_]\w*=([\w.,:/@%+=*\[\]-]*|"[^\pC"\\$` + "`" + `]*"))?\n)*$`)
 )
 
@@ -95,7 +96,7 @@ func (p *planner) settingsWithout(gone installed.Variables, text string, plain b
 func AddVariables(text string, v installed.Variables) string {
 	var all strings.Builder
 	for _, name := range v.Names() {
-		all.WriteString(config.SetVariable(text, name, v[name]))
+		all.WriteString(envfile.SetVariable(text, name, v[name]))
 		text = ""
 	}
 	return all.String() + text
@@ -140,8 +141,8 @@ func (p *planner) mayListenAt(path string) bool {
 
 func (p *planner) set(name, value string) {
 	if installed.FileVariables(p.Settings)[name] != value {
-		p.Settings = config.SetVariable(p.Settings, name, value)
+		p.Settings = envfile.SetVariable(p.Settings, name, value)
 	}
 }
 
-func (p *planner) remove(name string) { p.Settings = config.RemoveVariable(p.Settings, name) }
+func (p *planner) remove(name string) { p.Settings = envfile.RemoveVariable(p.Settings, name) }

@@ -20,6 +20,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 	"github.com/holdmail/holdmail/storage/redis"
 )
 
@@ -159,8 +160,8 @@ func (c configSet) withHome(name, value string) (string, error) {
 		return value, nil
 	}
 	value = config.Unquoted(name, value)
-	file, _ := config.ParseFile(c.Installation().File, nil) // an empty file is valid
-	return file.Path(config.Entry{Name: name, Value: value})
+	file, _ := envfile.Parse(c.Installation().File, nil) // an empty file is valid
+	return file.Path(envfile.Entry{Name: name, Value: value})
 }
 
 // entered checks a new value. It returns a path in a form that does not depend on the current folder.
@@ -182,7 +183,7 @@ type configUnset struct {
 
 // Run also removes a variable that is not a setting, if the file contains it.
 func (c configUnset) Run(ctx context.Context) error {
-	file, err := config.ReadFile(c.Installation().File)
+	file, err := envfile.Read(c.Installation().File)
 	if err != nil {
 		return cli.AsRoot(err)
 	}

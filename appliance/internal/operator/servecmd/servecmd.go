@@ -21,6 +21,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/systemd"
 )
@@ -148,7 +149,7 @@ func (s Serve) load() (config.Loaded, error) {
 			return config.Loaded{}, fmt.Errorf("%w: %w", config.ErrInvalid, err)
 		}
 		// systemd before version 247 has no credentials, but passes on what it reads in the file.
-		sources.File, readErr = config.ReadServiceFile(path, sources.Environ)
+		sources.File, readErr = envfile.ReadService(path, os.Getenv("CREDENTIALS_DIRECTORY"))
 		hasVariables := errors.Is(readErr, fs.ErrPermission) && managed
 		if readErr != nil && !hasVariables {
 			return config.Loaded{}, readErr
@@ -168,7 +169,7 @@ func (s Serve) load() (config.Loaded, error) {
 
 // dropRuntimeVariables turns the file's variables for Go's runtime into problems, because the runtime has started without
 // them. systemd passes such a variable in time, unless its line contains export or a comment.
-func dropRuntimeVariables(loaded *config.Loaded, file config.File) {
+func dropRuntimeVariables(loaded *config.Loaded, file envfile.File) {
 	loaded.Environ = slices.DeleteFunc(loaded.Environ, func(variable string) bool {
 		name, value, _ := strings.Cut(variable, "=")
 		if !cli.IsReadAtStart(name) || os.Getenv(name) == value {

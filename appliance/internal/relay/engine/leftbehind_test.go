@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/clock"
@@ -39,7 +40,7 @@ func (u user) settings(file string, environ ...string) config.Config {
 	sources := config.Sources{Environ: append(environ, "HOME="+u.home)}
 	if file != "" {
 		var err error
-		sources.File, err = config.ParseFile(filepath.Join(u.home, "relay.env"), []byte(strings.ReplaceAll(file, "~", u.home)))
+		sources.File, err = envfile.Parse(filepath.Join(u.home, "relay.env"), []byte(strings.ReplaceAll(file, "~", u.home)))
 		u.must(err)
 	}
 	loaded, err := sources.Load()

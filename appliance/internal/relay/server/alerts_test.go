@@ -23,6 +23,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/relay/owners"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -189,7 +190,7 @@ func TestAFailedStartHidesTheRelayIfItsAddressInTorIsMistyped(t *testing.T) {
 		if err := os.WriteFile(path, []byte(strings.ReplaceAll(tt.settings, " ", "\n")+"\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		file, err := config.ReadFile(path)
+		file, err := envfile.Read(path)
 		if err != nil {
 			t.Fatal(err)
 		}

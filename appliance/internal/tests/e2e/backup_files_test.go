@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/operator/wholebackup"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
 
@@ -134,7 +135,7 @@ func checkFiles(t *testing.T, r *relay, settings string, want ...string) {
 // pathsOfFiles returns the paths of the files that a relay has, by the names of their rows.
 func pathsOfFiles(t *testing.T, folder, settings string, environ []string) map[string]string {
 	t.Helper()
-	environ = slices.Concat(environ, config.Variables(string(contentBelow(t, settings))), []string{"HOLDMAIL_DATA=" + folder})
+	environ = slices.Concat(environ, envfile.Variables(string(contentBelow(t, settings))), []string{"HOLDMAIL_DATA=" + folder})
 	c, _, err := config.Load(config.Flags{}, environ)
 	if err != nil {
 		t.Fatal(err)

@@ -29,7 +29,7 @@ var rooms = []room{
 	{"home", 6, "~/home/...", "cli config monitor pull hooks network status outgoing storage webhook base systemd"},
 	{"cli", 5, "~/cli/...", "config monitor client network status outgoing policy storage did base"},
 	{"relay", 5, "~/relay/...", "config monitor pull hooks network status outgoing policy storage did webhook base ratelimit systemd"},
-	{"config", 4, "appliance/config", "pull hooks network status storage did base ratelimit"},
+	{"config", 4, "appliance/config ~/settings/...", "pull hooks network status storage did base ratelimit"},
 	{"monitor", 4, "~/monitor/...", "pull hooks network status outgoing storage webhook base"},
 	{"client", 3, "appliance/client/...", "network status outgoing policy storage did base"},
 	{"pull", 3, "appliance/webhook/pull/... appliance/webhook/pairing appliance/webhook/seal", "hooks network status outgoing storage webhook base"},
@@ -83,7 +83,7 @@ var bans = []ban{{
 }, {
 	rule:    "only the assembly knows the settings, and passes options to the rest of the relay",
 	from:    "~/relay/...",
-	imports: "appliance/config",
+	imports: "appliance/config ~/settings/...",
 	except:  assembly,
 }, {
 	rule:    "HTTP and its statuses belong to the APIs",
@@ -105,7 +105,7 @@ var bans = []ban{{
 	imports: "storage/table storage/bolt/...",
 }, {
 	rule:    "the settings need only the setup code of a home computer",
-	from:    "appliance/config",
+	from:    "appliance/config ~/settings/...",
 	imports: "appliance/webhook/pull/... appliance/webhook/pairing ~/hooks/keyfile",
 }, {
 	rule:    "a format makes no connection",

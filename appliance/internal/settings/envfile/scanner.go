@@ -1,4 +1,4 @@
-package config
+package envfile
 
 import (
 	"iter"

@@ -1,10 +1,10 @@
-package config_test
+package envfile_test
 
 import (
 	"strings"
 	"testing"
 
-	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 )
 
 func TestPathsOfWindows(t *testing.T) {
@@ -24,7 +24,7 @@ func TestPathsOfWindows(t *testing.T) {
 		`A=C:\Users\%NOBODY%\s`:    "does not set: write the full path",
 		`A=$env:LocalAppData\mine`: "are expanded: write the full path",
 	} {
-		f, err := config.ParseFile("f", []byte(line+"\r\nB=1\r\n"))
+		f, err := envfile.Parse("f", []byte(line+"\r\nB=1\r\n"))
 		if err != nil || len(f.Entries) != 2 || f.Problems != nil {
 			t.Errorf("%s: %+v, %v; want two entries", line, f, err)
 		}
@@ -36,7 +36,7 @@ func TestPathsOfWindows(t *testing.T) {
 }
 
 func TestAnEditIgnoresTheCaseOfAName(t *testing.T) {
-	if got := config.SetVariable("relay=0\r\nB=C:\\", "RELAY", "http://[::1]"); got != "RELAY=\"http://[::1]\"\nB=C:\\\n" {
+	if got := envfile.SetVariable("relay=0\r\nB=C:\\", "RELAY", "http://[::1]"); got != "RELAY=\"http://[::1]\"\nB=C:\\\n" {
 		t.Errorf("got %q", got)
 	}
 }

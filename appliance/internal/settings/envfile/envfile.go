@@ -1,4 +1,7 @@
-package config
+// Package envfile reads and edits a settings file, such as holdmail.env or pull.env.
+//
+// It knows the syntax of the file, and no setting.
+package envfile
 
 import (
 	"errors"
@@ -6,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -14,6 +18,9 @@ import (
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
+// ErrInvalid means that a program cannot start until someone corrects a setting.
+var ErrInvalid = errors.New("wrong settings")
+
 // File is a file with lines of the form NAME=value, such as holdmail.env. It has the syntax of systemd's
 // EnvironmentFile. It may also have export before a name and a comment after a value, in any encoding that
 // durable.DecodeText knows. On Windows a backslash is an ordinary character, and the names become capitals.
@@ -21,9 +28,10 @@ type File struct {
 	Name     string    // its path
 	Entries  []Entry   // the last one with a name counts
 	Problems []Problem // lines that probably do not do what is meant
+	// Literal has the entries as a new and an old systemd read them.
+	Literal [2][]Entry
 
-	literal [2][]Entry // the entries as newSystemd and oldSystemd read them
-	home    string     // what ~ means; "" if it means nothing
+	home string // what ~ means; "" if it means nothing
 }
 
 // Entry is an assignment in a File.
@@ -44,17 +52,17 @@ const (
 	maxEntryBytes = 64 << 10 // Linux passes a program at most twice as much in one variable
 )
 
-// ReadFile reads a file. A missing file is empty. The error is ErrInvalid if the file is not text.
-func ReadFile(path string) (File, error) {
-	saved, err := readSaved(path)
+// Read reads a file. A missing file is empty. The error is ErrInvalid if the file is not text.
+func Read(path string) (File, error) {
+	saved, err := ReadSaved(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return File{Name: path}, err
 	}
-	return ParseFile(path, saved)
+	return Parse(path, saved)
 }
 
-// readSaved reads a little more than ParseFile accepts.
-func readSaved(path string) ([]byte, error) {
+// ReadSaved returns the bytes of a file, and at most one more than Parse accepts.
+func ReadSaved(path string) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
@@ -63,13 +71,13 @@ func readSaved(path string) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(file, maxFileBytes+1))
 }
 
-// ParseFile is like ReadFile for a file with the given contents.
-func ParseFile(path string, saved []byte) (File, error) {
+// Parse is like Read for a file with the given contents.
+func Parse(path string, saved []byte) (File, error) {
 	f := File{Name: path, home: homeOf(path)}
 	if len(saved) > maxFileBytes {
 		return f, fmt.Errorf("%w: %s is too long: want at most %d bytes", ErrInvalid, path, maxFileBytes)
 	}
-	f.literal = [2][]Entry{literalEntries(string(saved), newSystemd), literalEntries(string(saved), oldSystemd)}
+	f.Literal = [2][]Entry{literalEntries(string(saved), newSystemd), literalEntries(string(saved), oldSystemd)}
 	text, err := durable.DecodeText(saved)
 	if err != nil {
 		return f, fmt.Errorf("%w: %s: %w", ErrInvalid, path, err)
@@ -108,8 +116,8 @@ func lastEntry(all []Entry, name string) (last Entry, found bool) {
 	return last, found
 }
 
-// lastEntries returns the entry that counts for each name.
-func lastEntries(all []Entry) map[string]Entry {
+// LastEntries returns the entry that counts for each name.
+func LastEntries(all []Entry) map[string]Entry {
 	last := map[string]Entry{}
 	for _, e := range all {
 		last[e.Name] = e
@@ -119,7 +127,7 @@ func lastEntries(all []Entry) map[string]Entry {
 
 // Variables returns the assignments in the text of a File, in the form of os.Environ.
 func Variables(text string) (environ []string) {
-	f, _ := ParseFile("", []byte(text)) // ReadFile reports what is not text
+	f, _ := Parse("", []byte(text)) // Read reports what is not text
 	for _, e := range f.Entries {
 		environ = append(environ, e.Name+"="+e.Value)
 	}
@@ -238,4 +246,22 @@ func quote(value string) string {
 		return value
 	}
 	return doubleQuoted(value)
+}
+
+// fileCredential is the name of the systemd credential with a copy of the settings file.
+const fileCredential = "holdmail.env"
+
+// ReadService is like Read. If the service cannot open the file, it reads the copy that systemd passes as a
+// credential, in the folder credentials. That is "" if there is no such folder.
+func ReadService(path, credentials string) (File, error) {
+	saved, err := ReadSaved(path)
+	if err != nil && credentials != "" {
+		if copied, errCopy := ReadSaved(filepath.Join(credentials, fileCredential)); errCopy == nil {
+			saved, err = copied, nil
+		}
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return File{Name: path}, err
+	}
+	return Parse(path, saved)
 }

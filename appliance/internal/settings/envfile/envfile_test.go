@@ -1,4 +1,4 @@
-package config_test
+package envfile_test
 
 import (
 	"encoding/binary"
@@ -10,7 +10,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 )
 
 func TestSetVariable(t *testing.T) {
@@ -23,14 +23,14 @@ func TestSetVariable(t *testing.T) {
 		"A=1\n":         "A=1\n",
 		" A = 0\n# c\n": "A=1\n# c\n",
 	} {
-		if got := config.SetVariable(text, "A", "1"); got != want {
+		if got := envfile.SetVariable(text, "A", "1"); got != want {
 			t.Errorf("SetVariable(%q) = %q, want %q", text, got, want)
 		}
 	}
 }
 
 func TestVariables(t *testing.T) {
-	got := config.Variables("# A=1\nB=2\n C = \"3 4\" \n;D=5\nnothing\nE='6'\n")
+	got := envfile.Variables("# A=1\nB=2\n C = \"3 4\" \n;D=5\nnothing\nE='6'\n")
 	if want := []string{"B=2", "C=3 4", "E=6"}; !slices.Equal(got, want) {
 		t.Errorf("Variables = %q, want %q", got, want)
 	}
@@ -42,7 +42,7 @@ func TestEditsKeepComments(t *testing.T) {
 		"\ufeffA='x\ny'\n# c\nA=3": {"A='x\ny'\n# c\nA=\"1 #\"\n", "# c\n"},
 		"B='\nA=0'\n":              {"B='\nA=0'\nA=\"1 #\"\n", "B='\nA=0'\n"},
 	} {
-		if got := [2]string{config.SetVariable(text, "A", "1 #"), config.RemoveVariable(text, "A")}; got != want {
+		if got := [2]string{envfile.SetVariable(text, "A", "1 #"), envfile.RemoveVariable(text, "A")}; got != want {
 			t.Errorf("%q with A and without it: %q, want %q", text, got, want)
 		}
 	}
@@ -64,7 +64,7 @@ func TestValuesAsPeopleTypeThem(t *testing.T) {
 		"# caf\xe9\nA=1":               "1",
 		"# the end \\\nA=1":            "1",
 	} {
-		f, err := config.ParseFile("f", []byte(text))
+		f, err := envfile.Parse("f", []byte(text))
 		if e, found := f.Lookup("A"); err != nil || !found || e.Value != want || f.Problems != nil {
 			t.Errorf("%q: %+v, %v; want %q", text, f, err, want)
 		}
@@ -85,7 +85,7 @@ func savedAnyhow(r *rand.Rand, environ []string) []byte {
 	text := ""
 	for _, variable := range environ {
 		name, value, _ := strings.Cut(variable, "=")
-		forms := []string{strings.TrimSuffix(config.SetVariable("", "A", value)[2:], "\n")}
+		forms := []string{strings.TrimSuffix(envfile.SetVariable("", "A", value)[2:], "\n")}
 		if !strings.Contains(value, "'") {
 			forms = append(forms, "'"+value+"'")
 		}
@@ -112,14 +112,14 @@ func TestAFileMeansTheSameHoweverItIsSaved(t *testing.T) {
 	for range 3000 {
 		want := []string{"A=" + randomValue(r), "B=" + randomValue(r), "C=" + randomValue(r)}
 		saved := savedAnyhow(r, want)
-		if f, err := config.ParseFile("f", saved); err != nil || f.Problems != nil || !slices.Equal(config.Variables(string(saved)), want) {
+		if f, err := envfile.Parse("f", saved); err != nil || f.Problems != nil || !slices.Equal(envfile.Variables(string(saved)), want) {
 			t.Fatalf("%q: %+v, %v; want %q", saved, f, err, want)
 		}
 		value := randomValue(r)
-		if got := config.Variables(config.SetVariable(string(saved), "B", value)); !slices.Equal(got, []string{want[0], "B=" + value, want[2]}) {
+		if got := envfile.Variables(envfile.SetVariable(string(saved), "B", value)); !slices.Equal(got, []string{want[0], "B=" + value, want[2]}) {
 			t.Fatalf("%q with B=%q: %q", saved, value, got)
 		}
-		if got := config.Variables(config.RemoveVariable(string(saved), "B")); !slices.Equal(got, []string{want[0], want[2]}) {
+		if got := envfile.Variables(envfile.RemoveVariable(string(saved), "B")); !slices.Equal(got, []string{want[0], want[2]}) {
 			t.Fatalf("%q without B: %q", saved, got)
 		}
 	}
@@ -130,7 +130,7 @@ func TestAnEditIsNeverLostInSilence(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	for range 3000 {
 		text := "B=" + randomValue(r) + randomValue(r)
-		f, err := config.ParseFile("f", []byte(config.SetVariable(text, "HOLDMAIL_DATA", "/my disk")))
+		f, err := envfile.Parse("f", []byte(envfile.SetVariable(text, "HOLDMAIL_DATA", "/my disk")))
 		if e, _ := f.Lookup("HOLDMAIL_DATA"); err != nil || e.Value != "/my disk" && f.Problems == nil {
 			t.Fatalf("%q: %+v, %v", text, f, err)
 		}
