@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
 	"github.com/holdmail/holdmail/appliance/internal/relay/subscription"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/appliance/internal/tests/proxytest"
 )
 
@@ -153,7 +153,7 @@ func TestReleasedResultsOfAKilledPullCount(t *testing.T) {
 func TestReleasedRelayFindsTheMailThatItHasLeftBehind(t *testing.T) {
 	forReleasesWith(t, "moved.tar.gz", func(t *testing.T, h releasedHome) {
 		h.unpack(t, "moved.tar.gz", append(h.retimed(t, "moved.tar.gz", "left", time.Now().Add(-time.Hour)), "/home/ann", h.path)...)
-		if last, _ := (config.Config{DataFolder: h.path + "/data"}).Noted(); last != h.path+"/data" {
+		if last := relayfile.LastStore(h.path + "/data"); last != h.path+"/data" {
 			t.Errorf("the store of the last start = %q; want %s/data", last, h.path)
 		}
 		h.serve(t, "HOME="+h.path)

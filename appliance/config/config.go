@@ -26,6 +26,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/base/footprint"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
@@ -44,7 +45,7 @@ const (
 )
 
 // DatabaseName is the name of the database in Config.DataFolder, for the engine bolt.
-const DatabaseName = "holdmail.db"
+const DatabaseName = relayfile.DatabaseName
 
 // Config has the values of all settings. Load checks that each is valid and that they fit
 // together.
@@ -251,6 +252,21 @@ func (c Config) LocalURL() string {
 		host = "127.0.0.1"
 	}
 	return scheme + "://" + net.JoinHostPort(host, strconv.Itoa(int(c.Port)))
+}
+
+// Files returns the path that each setting for a file names, by its variable. The path is "" if the relay uses no such file.
+func (c Config) Files() map[string]string {
+	redisCA := ""
+	if c.Engine == "redis" {
+		redisCA = relayfile.RedisCAFile(c.RedisURL)
+	}
+	return map[string]string{
+		"HOLDMAIL_MAILBOXES": c.Mailboxes.File,
+		"HOLDMAIL_TLS_CERT":  c.HTTPS.CertFile,
+		"HOLDMAIL_TLS_KEY":   c.HTTPS.KeyFile,
+		"HOLDMAIL_ACME_CA":   c.HTTPS.CAFile,
+		"ARCHON_REDIS_URL":   redisCA,
+	}
 }
 
 // UploadMemory returns the memory limit that one source needs for the largest deposit or

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 )
 
 // docs/files.md contains the table of files between two marks.
@@ -30,14 +32,14 @@ func TestDocsFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 	} else if got != want {
-		t.Errorf("docs/files.md differs from RelayFiles. To update it, run\n\tgo test ./appliance/config -run TestDocs -update\nIt must contain\n%s", want)
+		t.Errorf("docs/files.md differs from relayfile.All. To update it, run\n\tgo test ./appliance/config -run TestDocs -update\nIt must contain\n%s", want)
 	}
 }
 
 func filesMarkdown() string {
 	yesNo := map[bool]string{true: "yes", false: "no"}
 	var own, local, named strings.Builder
-	for _, f := range RelayFiles() {
+	for _, f := range relayfile.All() {
 		entry := "no"
 		if f.Entry != "" {
 			entry = "`" + f.Entry + "`"
@@ -61,7 +63,7 @@ func filesMarkdown() string {
 }
 
 func TestTheCAFileOfARedisURL(t *testing.T) {
-	f := RelayFiles()[slices.IndexFunc(RelayFiles(), func(f RelayFile) bool { return f.Parameter == "caFile" })]
+	f := relayfile.All()[slices.IndexFunc(relayfile.All(), func(f relayfile.File) bool { return f.Parameter == "caFile" })]
 	for _, tt := range []struct{ engine, url, path, moved string }{
 		{"redis", "rediss://:word@h?caFile=/etc//ca.pem&db=2", "/etc/ca.pem", "rediss://:word@h?caFile=/new+disk/%241.pem&db=2"},
 		{"redis", "h:6380?tls=true&caFile=/a&caFile=%2Fb+c", "/b c", "h:6380?tls=true&caFile=/new+disk/%241.pem&caFile=/new+disk/%241.pem"},

@@ -16,6 +16,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/storage"
 )
@@ -193,7 +194,7 @@ func TestEachNameThatTheFileSuggestsTakesEffectThere(t *testing.T) {
 		return loaded, err
 	}
 	suggested := map[string]bool{}
-	for _, name := range append(Names(), FileVariable, "SSL_CERT_FILE", "SSL_CERT_DIR", "HTTPS_PROXY", "ALL_PROXY", "GOMEMLIMIT", "HOLDMAIL_PULL_TO") {
+	for _, name := range append(Names(), relayfile.SettingsVariable, "SSL_CERT_FILE", "SSL_CERT_DIR", "HTTPS_PROXY", "ALL_PROXY", "GOMEMLIMIT", "HOLDMAIL_PULL_TO") {
 		loaded, _ := loadLines(name+"_=1", name[1:]+"=1")
 		for _, problem := range loaded.Problems {
 			if _, near, found := strings.Cut(problem, "did you mean "); found {

@@ -9,10 +9,8 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 )
-
-// FileVariable is the variable that names the settings file, for holdmail serve and for the other commands.
-const FileVariable = "HOLDMAIL_ENV_FILE"
 
 // Names returns the variables of all settings, in the order of the help.
 func Names() (all []string) { return slices.Clone(knownNames().variables) }
@@ -86,9 +84,9 @@ func misspelt(name string, inFile bool) (warning string) {
 		return ""
 	}
 	switch _, known := find(name); {
-	case known, name == FileVariable && !inFile:
+	case known, name == relayfile.SettingsVariable && !inFile:
 		return ""
-	case name == FileVariable:
+	case name == relayfile.SettingsVariable:
 		return name + " has no effect in a settings file: set it in the environment"
 	case strings.EqualFold(name, "ALL_PROXY"):
 		return name + " has no effect on the relay"

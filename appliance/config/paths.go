@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 )
 
 // IsPath reports whether the value of the setting with the given variable may be the path of a file or a folder.
@@ -95,7 +96,7 @@ func isInUse(name, path string) bool {
 
 // isDataFolder reports whether a folder may have a database, or what a relay with Redis keeps there.
 func isDataFolder(folder string) bool {
-	return slices.ContainsFunc(RelayFiles(), func(f RelayFile) bool {
+	return slices.ContainsFunc(relayfile.All(), func(f relayfile.File) bool {
 		_, err := os.Lstat(filepath.Join(folder, f.Name))
 		return f.ByRelay && f.Needed && !errors.Is(err, fs.ErrNotExist)
 	})

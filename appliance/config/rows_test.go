@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 )
 
 // stores reports whether the setting with index i accepts a text, and then has want in its field.
@@ -50,21 +52,21 @@ func TestARowSaysASecretIfItsValueMayHaveOne(t *testing.T) {
 	}
 }
 
-// A path that RelayFiles lacks is in no backup, and a restore takes it for a socket.
+// A path that relayfile.All lacks is in no backup, and a restore takes it for a socket.
 func TestEveryPathIsTheDataFolderOrASocketOrHasAFile(t *testing.T) {
 	for i, s := range settings(new(Config)) {
 		isSocket := !s.set("/" + strings.Repeat("a", maxSocketPath))
 		if !s.isPath() || isSocket || s.holds.has(password) || s.env == "HOLDMAIL_DATA" {
 			continue
 		}
-		row := slices.IndexFunc(RelayFiles(), func(f RelayFile) bool { return f.Setting == s.env })
+		row := slices.IndexFunc(relayfile.All(), func(f relayfile.File) bool { return f.Setting == s.env })
 		if row < 0 {
-			t.Errorf("%s names a file, but RelayFiles has no row for it", s.env)
+			t.Errorf("%s names a file, but relayfile.All has no row for it", s.env)
 			continue
 		}
 		var c Config
-		if !settings(&c)[i].set("/folder/file") || RelayFiles()[row].Path(c, nil) != "/folder/file" {
-			t.Errorf("%s names a file, but RelayFile.Path has no case for it", s.env)
+		if !settings(&c)[i].set("/folder/file") || relayfile.All()[row].Path(c, nil) != "/folder/file" {
+			t.Errorf("%s names a file, but Config.Files has no entry for it", s.env)
 		}
 	}
 }

@@ -1,9 +1,7 @@
 package config
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -12,7 +10,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
-	"github.com/holdmail/holdmail/storage/durable"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/storage/engineinfo"
 )
 
@@ -75,7 +73,7 @@ func (s Sources) keepMailOf(entries []envfile.Entry, m *merged) (changed map[str
 	case refused != nil:
 		delete(m.refused, "HOLDMAIL_DATA")
 		m.addWithRemedy(fmt.Sprintf("%v. The relay has kept its mail in %q, so it stays there. %s", refused, from, wayOut(changed)))
-	case lastStore(meant) == meant.Store(), writtenLater(meant, literal):
+	case relayfile.LastStore(meant.DataFolder) == meant.Store(), writtenLater(meant, literal):
 		if literal.Store() != meant.Store() && !s.isEmpty(literal) {
 			m.problems = append(m.problems, fmt.Sprintf("%s, and there is mail in %q, which the relay does not use: it uses %q", start, literal.Store(), meant.Store()))
 		}
@@ -90,7 +88,7 @@ func (s Sources) keepMailOf(entries []envfile.Entry, m *merged) (changed map[str
 // hasUsed reports whether the relay has run with the literal store. Once it stays there, it does so also without mail: the
 // other store may be one that it cannot use. Only a line that is new since the last start may lead away from an empty store.
 func (s Sources) hasUsed(literal, meant Config) bool {
-	switch last := lastStore(literal); {
+	switch last := relayfile.LastStore(literal.DataFolder); {
 	case literal.Store() == "", literal.Engine == "memory", last == meant.Store(), last == literal.Store() && s.isEmpty(literal):
 		return false
 	case literal.Engine == "redis" && last != "" && last != literal.Store():
@@ -101,7 +99,7 @@ func (s Sources) hasUsed(literal, meant Config) bool {
 	}
 	// Redis may start after the relay, which has left files if it has run before.
 	files, _ := os.ReadDir(literal.DataFolder)
-	files = slices.DeleteFunc(files, func(f os.DirEntry) bool { return f.Name() == StoresName }) // relays with other data folders write this one too
+	files = slices.DeleteFunc(files, func(f os.DirEntry) bool { return f.Name() == relayfile.StoresName }) // relays with other data folders write this one too
 	empty, err := s.IsEmpty(literal)
 	return len(files) > 0 || err == nil && !empty
 }
@@ -131,61 +129,13 @@ func wayOut(literal map[string]string) string {
 	return "Before you move the mail with holdmail setup --data or holdmail migrate, write its current folder into the file: " + command
 }
 
-// The files in which one start tells the next where the mail was.
-const (
-	// storeNote is in the data folder. It names the store, if the relay has read its settings file as it is meant.
-	storeNote = "store.txt"
-	// literalNote is in the default data folder. An older version has written the data folder of systemd's reading into it.
-	literalNote = "store-before.txt"
-)
-
-// StoresName is the name of the folder in Config.StateFolder in which each relay records the stores that it has used.
-const StoresName = "stores"
-
-// Notes returns the names of the files that name the store of the last start. No other machine needs them.
-func Notes() []string { return []string{storeNote, literalNote} }
-
 // Remember tells the next start which store the relay has used. Call it once the relay has opened that.
 func (l Loaded) Remember() error {
 	switch c := l.Config; {
 	case c.File == "", c.Engine == "memory":
 		return nil
 	case l.Literal == nil:
-		return writeNote(c.DataFolder, storeNote, c.Store())
+		return relayfile.NoteStore(c.DataFolder, c.Store())
 	}
-	if err := os.Remove(filepath.Join(l.Config.DataFolder, storeNote)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
-}
-
-func writeNote(folder, name, text string) error {
-	if readNote(folder, name) == text {
-		return nil
-	}
-	if err := durable.MakeFolder(folder); err != nil {
-		return err
-	}
-	return durable.ReplaceFile(filepath.Join(folder, name), []byte(text), 0o600)
-}
-
-// readNote returns "" if the note is missing. Root may be reading, so it opens only a plain file.
-func readNote(folder, name string) string {
-	path := filepath.Join(folder, name)
-	if stat, err := os.Lstat(path); err != nil || !stat.Mode().IsRegular() || folder == "" {
-		return ""
-	}
-	text, _ := envfile.ReadSaved(path)
-	return string(text)
-}
-
-func lastStore(c Config) string { return readNote(c.DataFolder, storeNote) }
-
-// Noted returns the store that the data folder names as that of its last start, and the data folder of systemd's reading
-// in which an older version has stayed. Each is "" if there is no such note.
-func (c Config) Noted() (last, literal string) {
-	if c.File != "" {
-		literal = readNote(c.StateFolder, literalNote)
-	}
-	return lastStore(c), literal
+	return relayfile.ForgetStore(l.Config.DataFolder)
 }

@@ -9,13 +9,14 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 )
 
 // Listening returns the settings that say where the relay of this machine listens. It takes them from the environment
 // if any is set there, else from a running relay, else from a settings file. If HOLDMAIL_ENV_FILE names a file, only
 // the relay with that file is considered.
 func Listening() (config.Config, error) {
-	file := os.Getenv(config.FileVariable)
+	file := os.Getenv(relayfile.SettingsVariable)
 	byHand, _, err := config.Load(config.Flags{}, os.Environ())
 	if err != nil || file == "" && len(CallerVariables().address()) > 0 {
 		return byHand, err
@@ -46,7 +47,7 @@ func Listening() (config.Config, error) {
 // addresses to which it delivers, as far as this user can read them. The environment overrides them. found is false if
 // nothing shows that this machine has a relay: any user may then be listening at the default port.
 func OutboundSettings() (c config.Config, found bool) {
-	file, caller := os.Getenv(config.FileVariable), CallerVariables()
+	file, caller := os.Getenv(relayfile.SettingsVariable), CallerVariables()
 	if file == "" && len(caller.address()) > 0 {
 		return caller.outbound().partialConfig(), true
 	}

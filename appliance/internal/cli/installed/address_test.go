@@ -8,14 +8,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 )
 
 // read --follow looks for the relay of this machine before each new connection.
 func TestTheSettingsAreReadAgainOnlyAfterAChange(t *testing.T) {
 	relay := newTestMachine(t, "user").named
 	relay.install(t)
-	t.Setenv(config.FileVariable, Root+relay.file)
+	t.Setenv(relayfile.SettingsVariable, Root+relay.file)
 	events, err := syscall.InotifyInit1(syscall.IN_NONBLOCK | syscall.IN_CLOEXEC)
 	if err != nil {
 		t.Fatal(err)

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 )
 
 // situation is a row of the table.
@@ -31,7 +31,7 @@ func (s situation) arrange(t *testing.T) (m testMachine, file, socket string) {
 	switch s.given {
 	case "--env-file":
 		file = Root + m.named.file
-		t.Setenv(config.FileVariable, file) // some commands lack that flag
+		t.Setenv(relayfile.SettingsVariable, file) // some commands lack that flag
 		m.named.install(t)
 		relays = append(relays, m.named)
 	case "--socket":

@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -49,7 +50,7 @@ func newTestMachine(t *testing.T, caller string) testMachine {
 		t.Fatal(err)
 	}
 	m := testMachine{home: account.HomeDir, account: account.Username}
-	for _, name := range append(config.Names(), config.FileVariable, "STATE_DIRECTORY", "CREDENTIALS_DIRECTORY") {
+	for _, name := range append(config.Names(), relayfile.SettingsVariable, "STATE_DIRECTORY", "CREDENTIALS_DIRECTORY") {
 		t.Setenv(name, "")
 		os.Unsetenv(name)
 	}

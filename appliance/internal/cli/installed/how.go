@@ -6,9 +6,9 @@ import (
 	"os"
 	"slices"
 
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -21,7 +21,7 @@ func (r Relay) How() status.Installation {
 		return status.SystemService
 	case container.Inside() || InContainer():
 		return status.Container
-	case r.Kind == Other && r.File == os.Getenv(config.FileVariable) && !SystemdRuns():
+	case r.Kind == Other && r.File == os.Getenv(relayfile.SettingsVariable) && !SystemdRuns():
 		return status.ByHand
 	case r.Kind == Other, r.Kind == OfSystem && !isRoot(): // a bare holdmail serve would lack these settings
 		return ""
@@ -44,7 +44,7 @@ func (c Candidates) advised() Relay {
 	return c.Installation()
 }
 
-func ofEnvironment() Candidates { return Find(os.Getenv(config.FileVariable), Stores{}) }
+func ofEnvironment() Candidates { return Find(os.Getenv(relayfile.SettingsVariable), Stores{}) }
 
 // How returns how the relay that the environment means is installed.
 func How() status.Installation { return ofEnvironment().How() }

@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -50,7 +50,7 @@ func (r Relay) HasService() bool {
 // RestartCommand returns how the operator restarts the relay.
 func (r Relay) RestartCommand() string {
 	switch {
-	case r.How() == status.Container && (r.Kind != Other || r.File == os.Getenv(config.FileVariable)):
+	case r.How() == status.Container && (r.Kind != Other || r.File == os.Getenv(relayfile.SettingsVariable)):
 		return "restart the container"
 	case r.Kind == Other:
 		return "restart the relay with --env-file " + r.File
@@ -71,7 +71,7 @@ func (r Relay) MayChange() error {
 		return errors.New("the relay was installed for one user: run this without sudo, or first " + TakeoverStep)
 	}
 	if !isRoot() && r.How() == status.Container {
-		return fmt.Errorf("%s is mounted into the container: edit it outside, and let %s name it", r.File, config.FileVariable)
+		return fmt.Errorf("%s is mounted into the container: edit it outside, and let %s name it", r.File, relayfile.SettingsVariable)
 	}
 	if !isRoot() {
 		return errors.New("run this as root (sudo)")

@@ -27,6 +27,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -250,7 +251,7 @@ func printMissing(dataFolder, envFile string) {
 // isWorthSaving reports whether another machine needs a file of the data folder, apart from the database and its copies.
 // An unknown file counts, because it may be a list of owners or a certificate.
 func isWorthSaving(name string) bool {
-	dispensable := slices.ContainsFunc(config.RelayFiles(), func(f config.RelayFile) bool { return f.Name == name && !f.Needed })
+	dispensable := slices.ContainsFunc(relayfile.All(), func(f relayfile.File) bool { return f.Name == name && !f.Needed })
 	return !dispensable && !strings.HasPrefix(name, config.DatabaseName) && !strings.HasPrefix(name, ".")
 }
 
@@ -325,7 +326,7 @@ func (b Backup) record(ctx context.Context, failure error) {
 // recordInFolder records in the data folder of a relay that is not running how a backup has ended, as
 // control.BackupEnded does. It writes nothing where no relay has left a file, such as the mount point of a missing disk.
 func recordInFolder(folder string, run status.BackupResult) error {
-	inUse := folder != "" && slices.ContainsFunc(config.RelayFiles(), func(f config.RelayFile) bool {
+	inUse := folder != "" && slices.ContainsFunc(relayfile.All(), func(f relayfile.File) bool {
 		_, err := os.Lstat(filepath.Join(folder, f.Name))
 		return f.ByRelay && err == nil
 	})

@@ -19,6 +19,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
 	"github.com/holdmail/holdmail/appliance/internal/operator/torcmd"
 	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -88,7 +89,7 @@ func resolvedPaths(path string, loaded config.Loaded) map[string]string {
 		}
 	}
 	expanded := installed.ParseVariables(loaded.Environ)
-	for _, f := range config.RelayFiles() { // SSL_CERT_FILE is not among the settings above
+	for _, f := range relayfile.All() { // SSL_CERT_FILE is not among the settings above
 		path := f.Path(loaded.Config, expanded)
 		if e, ok := file.Lookup(f.Setting); ok && !installed.IsSetting(f.Setting) && filepath.IsAbs(path) && !filepath.IsAbs(e.Value) {
 			paths[f.Setting] = path
@@ -187,10 +188,10 @@ func (r *wholeRelay) addUnit(ctx context.Context) error {
 func (r *wholeRelay) addCommand(shown string, environment installed.Variables) error {
 	all := environment.With(installed.FileVariables(r.Settings))
 	r.flags = shownFlags(shown, all)
-	file := cmp.Or(r.flags[config.FileVariable], all[config.FileVariable], r.SettingsFile)
-	delete(r.flags, config.FileVariable)
+	file := cmp.Or(r.flags[relayfile.SettingsVariable], all[relayfile.SettingsVariable], r.SettingsFile)
+	delete(r.flags, relayfile.SettingsVariable)
 	r.set(r.flags)
-	r.add(environment.Without(config.FileVariable))
+	r.add(environment.Without(relayfile.SettingsVariable))
 	if file == r.SettingsFile {
 		return nil
 	}
@@ -214,7 +215,7 @@ func shownFlags(shown string, environment installed.Variables) installed.Variabl
 		if name, err := config.Name(flag[:end]); err == nil {
 			flags[name] = strings.TrimSpace(flag[end+1:])
 		} else if flag[:end] == "env-file" {
-			flags[config.FileVariable] = strings.TrimSpace(flag[end+1:])
+			flags[relayfile.SettingsVariable] = strings.TrimSpace(flag[end+1:])
 		}
 	}
 	return flags

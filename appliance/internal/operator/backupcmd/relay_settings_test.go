@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
 	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 )
 
 func TestFlagsOfTheServiceAreSettingsOfItsBackup(t *testing.T) {
@@ -23,7 +24,7 @@ func TestFlagsOfTheServiceAreSettingsOfItsBackup(t *testing.T) {
 	}
 	r := wholeRelay{Relay: recovery.Relay{SettingsFile: "/etc/holdmail/holdmail.env", Settings: "HOLDMAIL_MAILBOXES=open\n"}}
 	shown := "{ path=/usr/bin/holdmail ; argv[]=/usr/bin/holdmail serve --mailboxes /etc/my family --port=${PORT} --env-file " + other + " ; ignore_errors=no ; pid=0 }"
-	if err := r.addCommand(shown, installed.Variables{"PORT": "4300", config.FileVariable: r.SettingsFile}); err != nil {
+	if err := r.addCommand(shown, installed.Variables{"PORT": "4300", relayfile.SettingsVariable: r.SettingsFile}); err != nil {
 		t.Fatal(err)
 	}
 	want := []string{"ARCHON_DIDCOMM_PORT=4300", "HOLDMAIL_LOG_LEVEL=warn", "HOLDMAIL_MAILBOXES=/etc/my family", "PORT=4300"}

@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
@@ -69,13 +70,13 @@ func (m move) adopts() (bool, error) {
 // provesRelay reports whether a file marks its folder as a data folder. Certificates and settings do not: they also live
 // in folders that the relay's user must not own.
 func provesRelay(name string) bool {
-	return name == ownersName || slices.ContainsFunc(config.RelayFiles(), func(f config.RelayFile) bool { return f.Name == name && f.ByRelay && f.Needed })
+	return name == ownersName || slices.ContainsFunc(relayfile.All(), func(f relayfile.File) bool { return f.Name == name && f.ByRelay && f.Needed })
 }
 
 // isWorthKeeping reports whether a file in a target folder without mail is more than a leftover of an earlier start.
 func (m move) isWorthKeeping(name string) bool {
 	leftover := slices.Contains([]string{lostAndFound, incompleteName, config.DatabaseName}, name) || strings.HasSuffix(name, ".sock") ||
-		slices.ContainsFunc(config.RelayFiles(), func(f config.RelayFile) bool { return f.Name == name && !f.Needed })
+		slices.ContainsFunc(relayfile.All(), func(f relayfile.File) bool { return f.Name == name && !f.Needed })
 	return !leftover && filepath.Join(m.to, name) != m.from
 }
 

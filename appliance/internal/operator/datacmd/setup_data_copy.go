@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/durable"
 )
@@ -66,7 +67,7 @@ func (m move) copyFiles(ctx context.Context, c *dataCopy) error {
 	}
 	names = slices.DeleteFunc(names, func(name string) bool {
 		_, err := os.Lstat(filepath.Join(m.to, name))
-		return name == incompleteName || name == lostAndFound || name == config.StoresName || c.adopted && (err == nil || strings.HasPrefix(name, config.DatabaseName))
+		return name == incompleteName || name == lostAndFound || name == relayfile.StoresName || c.adopted && (err == nil || strings.HasPrefix(name, config.DatabaseName))
 	})
 	if len(names) == 0 {
 		return nil

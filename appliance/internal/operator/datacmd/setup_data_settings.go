@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/relay/owners"
 	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 )
 
 const ownersSetting = "HOLDMAIL_MAILBOXES"
@@ -81,13 +82,13 @@ func (m move) variables() map[string]string {
 }
 
 // fileInURL returns the row for the file that a parameter of the URL in a variable names, if there is one.
-func (m move) fileInURL(variable string) (config.RelayFile, bool) {
-	for _, f := range config.RelayFiles() {
+func (m move) fileInURL(variable string) (relayfile.File, bool) {
+	for _, f := range relayfile.All() {
 		if f.Setting == variable && f.Parameter != "" && f.Path(m.settings.Config, nil) != "" {
 			return f, true
 		}
 	}
-	return config.RelayFile{}, false
+	return relayfile.File{}, false
 }
 
 // namedPaths is like variables, but replaces a URL that names a file by the path of that file.

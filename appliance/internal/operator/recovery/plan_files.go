@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/operator/wholebackup"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/storage/durable"
 )
@@ -32,7 +33,7 @@ func (p *planner) data() {
 	p.Data = p.entries(dataEntries)
 	maps.DeleteFunc(p.Data, func(name string, _ []byte) bool {
 		// Only a name without an extension is a folder.
-		return !slices.ContainsFunc(dataFiles(), func(f config.RelayFile) bool {
+		return !slices.ContainsFunc(dataFiles(), func(f relayfile.File) bool {
 			if filepath.Ext(f.Name) == "" {
 				return strings.HasPrefix(name, f.Name+"/")
 			}
@@ -76,7 +77,7 @@ func (p *planner) namedFiles() {
 
 // fileInURL restores the file that a parameter of the Redis URL names. The parameter is redirected to the data folder even
 // if the backup lacks the file: otherwise a forged backup could choose a file for root to read at the next backup.
-func (p *planner) fileInURL(f config.RelayFile) {
+func (p *planner) fileInURL(f relayfile.File) {
 	url := installed.FileVariables(p.Settings)[f.Setting]
 	was := f.Path(config.Config{Engine: "redis", RedisURL: url}, nil)
 	text, saved := p.backup.Files[f.Entry]
@@ -109,7 +110,7 @@ func (p *planner) lostOwners() bool {
 
 // stays reports whether the relay on this machine already uses a file at its old path, and should keep it. A certificate
 // here may be newer than the backup.
-func (p *planner) stays(f config.RelayFile, was string, text []byte, saved bool) bool {
+func (p *planner) stays(f relayfile.File, was string, text []byte, saved bool) bool {
 	if was == "" || p.relay.path(f) != was {
 		return false
 	}
@@ -120,16 +121,16 @@ func (p *planner) stays(f config.RelayFile, was string, text []byte, saved bool)
 
 var (
 	plainName = lazy.Regexp(`^[A-Za-z0-9_][A-Za-z0-9_.+@-]{0,99}$`)
-	takenName = lazy.Regexp(`^(holdmail\.|backup\.|lost\+found$)|\.sock$`) // the names in config.RelayFiles are taken too
+	takenName = lazy.Regexp(`^(holdmail\.|backup\.|lost\+found$)|\.sock$`) // the names in relayfile.All are taken too
 )
 
 // nameFor returns the name for a file in the data folder. A file that was in that folder keeps its name, unless the name
 // is unsafe or belongs to another file.
-func (p *planner) nameFor(f config.RelayFile, was string) (name string, wasOwn bool) {
+func (p *planner) nameFor(f relayfile.File, was string) (name string, wasOwn bool) {
 	for _, folder := range []string{p.backup.Manifest.DataFolder, installed.StateFolder(), installed.PrivateFolder()} {
 		name, ok := paths.CutFolder(folder, was)
 		_, used := p.Data[name]
-		ofOther := slices.ContainsFunc(config.RelayFiles(), func(other config.RelayFile) bool { return other != f && other.Name == name })
+		ofOther := slices.ContainsFunc(relayfile.All(), func(other relayfile.File) bool { return other != f && other.Name == name })
 		if ok && plainName().MatchString(name) && !takenName().MatchString(name) && !used && !ofOther {
 			return name, true
 		}

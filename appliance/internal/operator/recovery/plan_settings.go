@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 )
 
 var (
@@ -105,7 +106,7 @@ func AddVariables(text string, v installed.Variables) string {
 // objection returns why a setting of a backup must not be used, or "".
 func (p *planner) objection(name, value string) string {
 	switch {
-	case !harmless().MatchString(name) || name == config.FileVariable:
+	case !harmless().MatchString(name) || name == relayfile.SettingsVariable:
 		return "it could change which code runs"
 	case value == "":
 		return ""
@@ -122,7 +123,7 @@ func (p *planner) objection(name, value string) string {
 // isSocket reports whether a value is the path of a socket that the relay creates. Those are all paths but the data folder
 // and the files that a restore puts in place itself.
 func isSocket(name, value string) bool {
-	if name == dataVariable || slices.ContainsFunc(config.RelayFiles(), func(f config.RelayFile) bool { return f.Setting == name }) {
+	if name == dataVariable || slices.ContainsFunc(relayfile.All(), func(f relayfile.File) bool { return f.Setting == name }) {
 		return false
 	}
 	anyValueIsPath := config.IsRelative(name, "name")

@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 )
 
 // Relay is the relay on this machine.
@@ -43,17 +44,17 @@ const ownersVariable = "HOLDMAIL_MAILBOXES"
 const setupVariable = "CONCH_RELAY_SETUP"
 
 // dataFiles returns the files that the relay writes and a backup contains, apart from the database.
-func dataFiles() []config.RelayFile {
-	return slices.DeleteFunc(config.RelayFiles(), func(f config.RelayFile) bool { return f.Entry != dataEntries+f.Name })
+func dataFiles() []relayfile.File {
+	return slices.DeleteFunc(relayfile.All(), func(f relayfile.File) bool { return f.Entry != dataEntries+f.Name })
 }
 
 // namedFiles returns the files that settings name.
-func namedFiles() []config.RelayFile {
-	return slices.DeleteFunc(config.RelayFiles(), func(f config.RelayFile) bool { return f.Setting == "" })
+func namedFiles() []relayfile.File {
+	return slices.DeleteFunc(relayfile.All(), func(f relayfile.File) bool { return f.Setting == "" })
 }
 
 // path returns the file that a setting names, or "".
-func (r Relay) path(f config.RelayFile) string {
+func (r Relay) path(f relayfile.File) string {
 	return f.Path(r.Config, installed.FileVariables(r.Settings))
 }
 

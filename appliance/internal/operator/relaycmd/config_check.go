@@ -21,6 +21,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/internal/relay/owners"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage/bolt"
 )
@@ -74,7 +75,7 @@ func checkClosedWay(ctx context.Context, relay installed.Relay, loaded *config.L
 
 // checkNamedFiles returns an error if a file that the relay needs to start is missing or invalid.
 func checkNamedFiles(c config.Config) error {
-	for _, f := range config.RelayFiles() {
+	for _, f := range relayfile.All() {
 		if !f.Required {
 			continue
 		}
@@ -88,7 +89,7 @@ func checkNamedFiles(c config.Config) error {
 // namedFileProblems returns a problem for each missing file that a setting names, and without which the relay still starts.
 func namedFileProblems(loaded config.Loaded) (problems []string) {
 	c, variables := loaded.Config, installed.ParseVariables(loaded.Environ)
-	for _, f := range config.RelayFiles() {
+	for _, f := range relayfile.All() {
 		if f.Required {
 			continue
 		}

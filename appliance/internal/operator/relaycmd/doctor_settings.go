@@ -16,6 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/operator/linkcheck"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -140,7 +141,7 @@ func origin(s control.Setting, file string) string {
 
 func restartAdvice(relay installed.Relay, running control.Settings) string {
 	if running.File == "" && relay.HasService() {
-		return "let the relay read the file itself: its unit needs Environment=" + config.FileVariable + "=" + relay.File + "; then " + relay.RestartCommand()
+		return "let the relay read the file itself: its unit needs Environment=" + relayfile.SettingsVariable + "=" + relay.File + "; then " + relay.RestartCommand()
 	}
 	return relay.RestartCommand() + "; a flag or a variable of the environment overrides the file"
 }

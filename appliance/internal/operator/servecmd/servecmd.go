@@ -22,6 +22,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/systemd"
 )
@@ -111,7 +112,7 @@ func (s Serve) installation() status.Installation {
 func (s Serve) missedSettings(c config.Config) (warnings []string) {
 	for _, file := range installed.UnreadFiles(c.File) {
 		warnings = append(warnings, fmt.Sprintf("the settings in %s are not in force, because the relay reads %s; %s chooses the file",
-			file, cmp.Or(c.File, "no file"), config.FileVariable))
+			file, cmp.Or(c.File, "no file"), relayfile.SettingsVariable))
 	}
 	how := installed.How()
 	if c.Installation == status.ByHand && s.EnvFile == "" && (how == status.SystemService || how == status.UserService) {

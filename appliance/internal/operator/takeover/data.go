@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/filelock"
@@ -98,7 +99,7 @@ func (m *move) copyFolder(ctx context.Context, from, to string, depth int) error
 // staysBehind reports whether an entry of the data folder is not for the machine's service. By the records of the
 // stores, the service would report the old folder as mail left behind.
 func staysBehind(name string) bool {
-	return isOfPull(name) || slices.Contains(append(config.Notes(), config.StoresName, "lost+found"), name)
+	return isOfPull(name) || slices.Contains(append(relayfile.Notes(), relayfile.StoresName, "lost+found"), name)
 }
 
 // isOfPull reports whether a file belongs to holdmail pull, which shares its default folder with a user's relay.
@@ -181,7 +182,7 @@ func (m *move) setAside(path string) error {
 // removeReplaced removes the folders that were set aside, unless they have more than a relay writes at its start.
 func (m *move) removeReplaced() (err error) {
 	for _, folder := range m.replaced {
-		for _, f := range config.RelayFiles() {
+		for _, f := range relayfile.All() {
 			if f.ByRelay && !f.Secret {
 				err = errors.Join(err, os.RemoveAll(filepath.Join(folder, f.Name)))
 			}

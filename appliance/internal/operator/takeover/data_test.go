@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 )
 
 func TestFilesOfPullStayBehind(t *testing.T) {
@@ -18,7 +19,7 @@ func TestFilesOfPullStayBehind(t *testing.T) {
 }
 
 func TestNeededFilesAreCopied(t *testing.T) {
-	for _, f := range config.RelayFiles() {
+	for _, f := range relayfile.All() {
 		if f.Needed && staysBehind(f.Name) {
 			t.Errorf("%s is not copied to the machine's service", f.Name)
 		}

@@ -15,13 +15,14 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 )
 
 // decide returns the takeover that is due, or else notes about the relays that stay beside the one that install.sh
 // installs. An error means that the installation must not begin. It changes nothing.
 func decide(ctx context.Context) (due *move, notes []string, err error) {
 	if os.Geteuid() != 0 {
-		own := installed.Find(os.Getenv(config.FileVariable), relaycli.Stores).Installation()
+		own := installed.Find(os.Getenv(relayfile.SettingsVariable), relaycli.Stores).Installation()
 		return nil, nil, checkOwnPort(ctx, own, "If it is the machine's relay, upgrade that with sudo sh install.sh")
 	}
 	caller, err := sudoCaller()

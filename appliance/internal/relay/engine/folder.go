@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
@@ -25,7 +26,7 @@ func RemoveUnfinished(c config.Config, log *slog.Logger) {
 		return
 	}
 	var names []string
-	for _, f := range config.RelayFiles() {
+	for _, f := range relayfile.All() {
 		if f.ByRelay { // a command may be writing one of the others at this moment
 			names = append(names, f.Name)
 		}

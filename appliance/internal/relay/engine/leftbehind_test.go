@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/clock"
@@ -300,7 +301,7 @@ func TestWithoutADefaultFolderTheRecordIsInTheDataFolder(t *testing.T) {
 func TestTheFolderThatAnOlderVersionHasNotedIsFound(t *testing.T) {
 	u, a, b := twoFolders(t)
 	u.run(a, "", 1)
-	u.must(os.RemoveAll(filepath.Join(a.StateFolder, config.StoresName)))
+	u.must(os.RemoveAll(filepath.Join(a.StateFolder, relayfile.StoresName)))
 	u.must(os.WriteFile(filepath.Join(a.StateFolder, "store-before.txt"), []byte(a.DataFolder), 0o600))
 	u.run(b, "~/a 1+1", 0)
 }

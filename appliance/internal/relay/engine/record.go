@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/durable"
@@ -96,7 +97,10 @@ func notedStores(c config.Config, ttl time.Duration) (all []usedStore) {
 	if c.DataFolder == c.StateFolder && c.File == "" {
 		return nil
 	}
-	last, literal := c.Noted()
+	last, literal := relayfile.LastStore(c.DataFolder), ""
+	if c.File != "" {
+		literal = relayfile.LiteralFolder(c.StateFolder)
+	}
 	if url := redis.WithoutLogin(last); !filepath.IsAbs(last) && last != "" && url != "" {
 		all = append(all, usedStore{Engine: "redis", Name: last, URL: url, TTL: ttl})
 	}
@@ -119,7 +123,7 @@ func (r *record) follow(past []usedStore, c config.Config, now time.Time) {
 			r.Current.Origin, r.Current.Created, r.Current.URL = before.Origin, before.Created, before.URL
 		}
 	}
-	noted, _ := c.Noted()
+	noted := relayfile.LastStore(c.DataFolder)
 	for _, u := range past {
 		if u.Engine == "memory" || u.is(r.Current) || slices.ContainsFunc(r.Former, u.is) || len(r.Former) == maxFormer {
 			continue
@@ -269,11 +273,11 @@ func serviceFolder(c config.Config) string { return c.StateFolder + "-records" }
 // the default one, as in a container.
 func recordFolders(c config.Config) (all []string) {
 	if _, err := os.Stat(serviceFolder(c)); err == nil && c.StateFolder != "" {
-		all = []string{filepath.Join(serviceFolder(c), config.StoresName)}
+		all = []string{filepath.Join(serviceFolder(c), relayfile.StoresName)}
 	}
 	for _, folder := range []string{c.StateFolder, c.DataFolder} {
 		if folder != "" {
-			all = append(all, filepath.Join(folder, config.StoresName))
+			all = append(all, filepath.Join(folder, relayfile.StoresName))
 		}
 	}
 	return slices.Compact(all)

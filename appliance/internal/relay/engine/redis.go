@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/storage/redis"
 )
 
@@ -25,7 +26,7 @@ func ranOnRedis(c config.Config) bool {
 		_, err := os.Lstat(filepath.Join(c.DataFolder, name))
 		return err == nil
 	}
-	hasRun := slices.ContainsFunc(config.RelayFiles(), func(f config.RelayFile) bool { return f.MarksRun && has(f.Name) })
+	hasRun := slices.ContainsFunc(relayfile.All(), func(f relayfile.File) bool { return f.MarksRun && has(f.Name) })
 	return hasRun && !has(config.DatabaseName)
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/operator/wholebackup"
 	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
 
@@ -112,13 +113,13 @@ func checkFiles(t *testing.T, r *relay, settings string, want ...string) {
 			t.Fatal(err)
 		}
 		for _, e := range entries {
-			if !slices.ContainsFunc(config.RelayFiles(), func(f config.RelayFile) bool { return f.Name == e.Name() }) {
-				t.Errorf("%s has no row in config.RelayFiles", filepath.Join(folder, e.Name()))
+			if !slices.ContainsFunc(relayfile.All(), func(f relayfile.File) bool { return f.Name == e.Name() }) {
+				t.Errorf("%s has no row in relayfile.All", filepath.Join(folder, e.Name()))
 			}
 		}
 	}
 	before, after := pathsOfFiles(t, r.Dir, settings, r.Env), pathsOfFiles(t, restored, newSettings, nil)
-	for _, f := range config.RelayFiles() {
+	for _, f := range relayfile.All() {
 		was, now := before[f.Name], after[f.Name]
 		switch {
 		case was == "" && slices.Contains(want, f.Name):
@@ -141,7 +142,7 @@ func pathsOfFiles(t *testing.T, folder, settings string, environ []string) map[s
 		t.Fatal(err)
 	}
 	paths := map[string]string{}
-	for _, f := range config.RelayFiles() {
+	for _, f := range relayfile.All() {
 		path := filepath.Join(folder, f.Name)
 		if f.Setting != "" {
 			path = f.Path(c, installed.ParseVariables(environ))

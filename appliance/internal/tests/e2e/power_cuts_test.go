@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/appliance/internal/tests/e2e/internal/faultdisk"
 )
 
@@ -94,7 +94,7 @@ func (p *poweredRelay) checkAfter(t testing.TB, cut int, content faultdisk.Conte
 // isUnfinishedByCommand reports whether a file is the new version of one that a command writes, such as backup. The
 // relay must not remove it, because the command may still run.
 func isUnfinishedByCommand(path string) bool {
-	return slices.ContainsFunc(config.RelayFiles(), func(f config.RelayFile) bool {
+	return slices.ContainsFunc(relayfile.All(), func(f relayfile.File) bool {
 		return !f.ByRelay && strings.HasPrefix(filepath.Base(path), "."+f.Name+".new-")
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 )
 
 const restartCommand = "sudo systemctl restart holdmail"
@@ -72,13 +73,13 @@ func (a access) closedFolders(path string) (closed []string) {
 
 // namedFile is a file that a setting names.
 type namedFile struct {
-	config.RelayFile
+	relayfile.File
 	path string
 }
 
 // unreadableFiles returns the files that the settings name and the relay cannot read, apart from files in the data folder.
 func (a access) unreadableFiles() (files []namedFile) {
-	for _, f := range config.RelayFiles() {
+	for _, f := range relayfile.All() {
 		path := f.Path(a.config, a.variables)
 		if path == "" || isBelow(path, a.config.DataFolder) {
 			continue

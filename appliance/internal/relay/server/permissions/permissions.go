@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/mounts"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
+	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/systemd"
@@ -42,7 +43,7 @@ type access struct {
 
 func ownAccess(c config.Config) access {
 	variables := map[string]string{}
-	for _, f := range config.RelayFiles() {
+	for _, f := range relayfile.All() {
 		variables[f.Setting] = os.Getenv(f.Setting)
 	}
 	return access{

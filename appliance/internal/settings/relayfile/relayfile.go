@@ -1,4 +1,7 @@
-package config
+// Package relayfile lists the files of a relay, and keeps the notes in which one start tells the next where the mail was.
+//
+// It does not know what the other files contain.
+package relayfile
 
 import (
 	"net/url"
@@ -9,8 +12,17 @@ import (
 	"github.com/holdmail/holdmail/storage/engineinfo"
 )
 
-// RelayFile describes a file or a folder of a relay.
-type RelayFile struct {
+// SettingsVariable is the variable that names the settings file, for holdmail serve and for the other commands.
+const SettingsVariable = "HOLDMAIL_ENV_FILE"
+
+// DatabaseName is the name of the database in the data folder, for the engine bolt.
+const DatabaseName = "holdmail.db"
+
+// StoresName is the name of the folder in the default data folder in which each relay records the stores that it has used.
+const StoresName = "stores"
+
+// File describes a file or a folder of a relay.
+type File struct {
 	Name string // the name in the data folder; if a setting names the file, a copy gets this name
 	// Entry is the name in a whole backup, or "" if no backup contains the file. Existing backups fix these names.
 	Entry string
@@ -28,10 +40,10 @@ type RelayFile struct {
 	Description string // its text in docs/files.md
 }
 
-// RelayFiles returns all files that a relay keeps in its data folder, or that its settings name. To add a file, add a
+// All returns all files that a relay keeps in its data folder, or that its settings name. To add a file, add a
 // row: backup, restore, setup --data, config check and docs/files.md follow from it.
-func RelayFiles() []RelayFile {
-	return []RelayFile{
+func All() []File {
+	return []File{
 		{Name: DatabaseName, Entry: DatabaseName, Needed: true, ByRelay: true, Label: "the mail",
 			Description: "the [database](database.md): mail, webhook deliveries, policies and OpenPayload"},
 		{Name: "notify.json", Entry: "data/notify.json", Secret: true, Needed: true, ByRelay: true, Label: "the notification URLs",
@@ -77,26 +89,8 @@ func RelayFiles() []RelayFile {
 	}
 }
 
-// Path returns the file that f.Setting names for a relay with the settings c, or "" if it names none. Parameter variables
-// supplies the variables that Config lacks, such as SSL_CERT_FILE.
-func (f RelayFile) Path(c Config, variables map[string]string) string {
-	switch f.Setting {
-	case "HOLDMAIL_MAILBOXES":
-		return c.Mailboxes.File
-	case "HOLDMAIL_TLS_CERT":
-		return c.HTTPS.CertFile
-	case "HOLDMAIL_TLS_KEY":
-		return c.HTTPS.KeyFile
-	case "HOLDMAIL_ACME_CA":
-		return c.HTTPS.CAFile
-	case "ARCHON_REDIS_URL":
-		return redisCAFile(c)
-	}
-	return variables[f.Setting]
-}
-
 // WithPath returns a value of f.Setting that names path instead of the file in value.
-func (f RelayFile) WithPath(value, path string) string {
+func (f File) WithPath(value, path string) string {
 	if f.Parameter == "" {
 		return path
 	}
@@ -107,13 +101,28 @@ func (f RelayFile) WithPath(value, path string) string {
 
 var caFileParameter = lazy.Regexp(`([?&]caFile=)([^&#]*)`)
 
-// redisCAFile returns the caFile of the Redis URL if the relay uses it. It ignores a relative path, which depends on a
+// Settings is the part of config.Config that this package calls.
+type Settings interface {
+	// Files returns the path that each setting for a file names, by its variable.
+	Files() map[string]string
+}
+
+// Path returns the file that f.Setting names for a relay with the settings c, or "" if it names none. Parameter variables
+// supplies the variables that are no settings, such as SSL_CERT_FILE.
+func (f File) Path(c Settings, variables map[string]string) string {
+	if path, isSetting := c.Files()[f.Setting]; isSetting {
+		return path
+	}
+	return variables[f.Setting]
+}
+
+// RedisCAFile returns the caFile of a Redis URL that asks for TLS. It ignores a relative path, which depends on a
 // working folder that the commands do not know.
-func redisCAFile(c Config) string {
-	if c.Engine != "redis" || !strings.HasPrefix(engineinfo.ShownRedisURL(c.RedisURL), "rediss") {
+func RedisCAFile(redisURL string) string {
+	if !strings.HasPrefix(engineinfo.ShownRedisURL(redisURL), "rediss") {
 		return ""
 	}
-	beforeFragment, _, _ := strings.Cut(c.RedisURL, "#")
+	beforeFragment, _, _ := strings.Cut(redisURL, "#")
 	all := caFileParameter().FindAllStringSubmatch(beforeFragment, -1)
 	if all == nil {
 		return ""
