@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdmail/holdmail/appliance/internal/hooks/keyfile"
+
 	"golang.org/x/sys/windows"
 )
 
@@ -13,7 +15,7 @@ func TestABoundKeyStaysPrivate(t *testing.T) {
 	if _, err := Create(path, false); err != nil {
 		t.Fatal(err)
 	}
-	if err := Bind(path, Computer{"1", "laptop"}); err != nil {
+	if err := keyfile.Bind(path, keyfile.Computer{ID: "1", Name: "laptop"}); err != nil {
 		t.Fatal(err)
 	}
 	list, err := windows.GetNamedSecurityInfo(path, windows.SE_FILE_OBJECT, windows.DACL_SECURITY_INFORMATION)
