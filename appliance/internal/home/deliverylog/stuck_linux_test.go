@@ -30,9 +30,4 @@ func TestCallsEndBesideAStuckPullAndNameIt(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "is stuck") {
 		t.Errorf("error %v, want one that says that pull is stuck", err)
 	}
-	ctx, cancel = context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	if err := (Flags{State: "."}).CheckPull(ctx); err == nil || !strings.Contains(err.Error(), "is stuck") {
-		t.Errorf("CheckPull: error %v, want one that says that pull is stuck", err)
-	}
 }

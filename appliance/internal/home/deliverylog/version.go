@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"time"
@@ -13,7 +14,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
-	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
 	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/filelock"
@@ -41,25 +41,51 @@ func (OtherVersion) Remedy() string {
 
 func (v OtherVersion) Error() string { return v.Text() + "; " + v.Remedy() }
 
-// CompareVersions returns an OtherVersion, or another error if pull is stuck. The error is localserver.ErrNotRunning if this
-// user finds no pull at the socket in a state folder.
-func CompareVersions(ctx context.Context, s settings.Settings, state string) error {
+// ShowVersion tells the commands the version of the pull that has the journal in a state folder open, until release is
+// called. The file counts only while it is locked, because it outlasts its pull.
+func ShowVersion(state, version string) (release func(), err error) {
+	path := filepath.Join(state, settings.VersionName)
+	if last, _ := os.ReadFile(path); string(last) != version { // each write wears an SD card
+		if err := durable.ReplaceFile(path, []byte(version), 0o600); err != nil {
+			return nil, err
+		}
+	}
+	f, err := durable.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		return nil, err
+	}
+	if err := filelock.Wait(f, filelock.Exclusive); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return func() { f.Close() }, nil
+}
+
+// shownVersion returns the version that a running pull shows in a state folder.
+func shownVersion(state string) (version string, shown bool) {
+	f, err := durable.OpenFile(filepath.Join(state, settings.VersionName), os.O_RDONLY, 0)
+	if err != nil {
+		return "", false
+	}
+	defer f.Close()
+	if !errors.Is(filelock.Try(f, filelock.Shared), filelock.ErrBusy) {
+		return "", false
+	}
+	text, err := io.ReadAll(f)
+	return string(text), err == nil
+}
+
+// CompareVersions returns an OtherVersion if the pull in a state folder has another version or shows none. The error is
+// localserver.ErrNotRunning if this user finds neither a version nor a socket there.
+func CompareVersions(s settings.Settings, state string) error {
 	socket := filepath.Join(state, settings.SocketName)
-	if !localserver.Listens(socket) {
+	listened := localserver.Listens(socket)
+	running, shown := shownVersion(state)
+	// A pull shows its version for longer than it listens. One that starts or stops meanwhile fails one of the two tests.
+	listens := listened && localserver.Listens(socket)
+	if !shown && !listens {
 		return localserver.ErrNotRunning
 	}
-	ctx, cancel := context.WithTimeout(ctx, AnswerTimeout)
-	defer cancel()
-	running, err := history.Client{Socket: socket}.Version(ctx)
-	switch {
-	case errors.Is(err, context.DeadlineExceeded):
-		return errStuck(AnswerTimeout)
-	case errors.Is(err, context.Canceled):
-		return err
-	case err != nil && !localserver.Listens(socket): // it has just stopped
-		return localserver.ErrNotRunning
-	}
-	if own := s.ExactVersion(); err != nil || running != own {
+	if own := s.ExactVersion(); !shown || running != own {
 		return OtherVersion{Pull: running, Own: own}
 	}
 	return nil
@@ -75,14 +101,14 @@ func (f Flags) CheckPull(ctx context.Context) error {
 	starting, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for {
-		if err := CompareVersions(ctx, f.Settings, state); !errors.Is(err, localserver.ErrNotRunning) {
+		if err := CompareVersions(f.Settings, state); !errors.Is(err, localserver.ErrNotRunning) {
 			return err
 		}
 		if !isLocked(file) {
 			return nil
 		}
 		if times.Sleep(starting, 50*time.Millisecond) != nil {
-			return fmt.Errorf("a holdmail pull has %s open, and has no socket at which this command can ask for its version: stop it, repeat this command, and restart it", file)
+			return fmt.Errorf("another process has %s open, and shows no version: unless that is a command such as hook log, %w", file, OtherVersion{Own: f.ExactVersion()})
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package hookcmd
 
 import (
-	"fmt"
 	"log/slog"
 	"net/http"
 	"os"
@@ -10,16 +9,14 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/holdmail/holdmail/appliance/internal/home/deliverylog"
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
 	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 )
 
 func TestNoHookChangesBesideAPullOfAnotherVersion(t *testing.T) {
-	for want, pull := range map[string]http.HandlerFunc{
-		"is version v0.1.0,": func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, `{"version":"v0.1.0"} {"done":true}`) },
-		"is another version": http.NotFound,
-	} {
+	for version, want := range map[string]string{"v0.1.0": "is version v0.1.0,", "": "is another version"} {
 		f := newHomeWithHooks(t, "")
 		folder, err := os.MkdirTemp("", "") // The path of t.TempDir is too long for a socket on macOS.
 		if err != nil {
@@ -27,13 +24,20 @@ func TestNoHookChangesBesideAPullOfAnotherVersion(t *testing.T) {
 		}
 		t.Cleanup(func() { os.RemoveAll(folder) })
 		f.hooks = filepath.Join(folder, "hooks")
+		if version != "" {
+			release, err := deliverylog.ShowVersion(folder, version)
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(release)
+		}
 		socket, err := localserver.ListenUnix(filepath.Join(folder, settings.SocketName), "")
 		if err != nil {
 			t.Fatal(err)
 		}
 		var g sync.WaitGroup
 		t.Cleanup(g.Wait)
-		g.Go(func() { localserver.Serve(t.Context(), socket, pull, slog.New(slog.DiscardHandler)) })
+		g.Go(func() { localserver.Serve(t.Context(), socket, http.NotFoundHandler(), slog.New(slog.DiscardHandler)) })
 
 		const text = "a 1 verify=github\n"
 		f.write("hooks", text)

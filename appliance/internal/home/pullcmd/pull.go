@@ -21,6 +21,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/flagtype"
 	"github.com/holdmail/holdmail/appliance/internal/home"
+	"github.com/holdmail/holdmail/appliance/internal/home/deliverylog"
 	"github.com/holdmail/holdmail/appliance/internal/home/hookfile"
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
@@ -117,6 +118,11 @@ func (c Pull) Run(ctx context.Context) error {
 	}
 	if err != nil {
 		return err
+	}
+	if release, err := deliverylog.ShowVersion(computer.State, c.ExactVersion()); err != nil {
+		log.Warn("hooks cannot be changed while this pull is running", "cause", err)
+	} else {
+		defer release()
 	}
 	if hooks, err := hookfile.Read(computer.Hooks); err == nil { // Run reports the error
 		hookfile.Warn(computer.Hooks, hooks)

@@ -361,7 +361,7 @@ func summarize(s pull.Status, last string) string {
 func (c Pull) show(ctx context.Context, p *pull.Pull, computer home.Computer, report *statusReport, log *slog.Logger) (stop func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var g sync.WaitGroup
-	deliveries := &history.Log{Journal: p.Journal, Change: p.Again, Reload: p.Reload, Hooks: p.Hooks, Version: c.ExactVersion()}
+	deliveries := &history.Log{Journal: p.Journal, Change: p.Again, Reload: p.Reload, Hooks: p.Hooks}
 	p.Report = report.update
 	p.Tried = func(e journal.Entry) {
 		report.tried(e)

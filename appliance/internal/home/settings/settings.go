@@ -161,7 +161,8 @@ func (s Settings) IsForAnotherUser() bool { return s.home != "" }
 const (
 	JournalName = "pull-ledger.db"
 	StatusName  = "pull-status.json"
-	SocketName  = "pull.sock" // gives access to the log while pull runs
+	SocketName  = "pull.sock"    // gives access to the log while pull runs
+	VersionName = "pull-version" // has the version of the pull that has locked it
 )
 
 // KeyFile returns path, or the default key file for an empty path.
