@@ -25,7 +25,7 @@
 //   - The format: head.go, record.go, body.go.
 //   - Mail: list.go, expire.go, notes.go.
 //   - Caps and figures: share.go, owners.go, extras.go, figures.go.
-//   - Webhooks: hooks.go, computers.go.
+//   - Webhooks: hooks.go, registrations.go, computers.go.
 //   - Delivery policies: policies.go, policyroom.go.
 //   - Other records: challenges.go, rows.go.
 //   - Damage: check.go, recount.go, damage.go, salvage.go, salvagestate.go, salvageindex.go, salvagelog.go.

@@ -10,7 +10,9 @@
 // it. None of them knows what is shown.
 //
 //	account.go       account: the identity, its flags, folder and connections, and the guard against --replace
-//	fetch.go         collector: one fetch from all relays, which mail stays there, and the cursors
+//	fetch.go         collector: one fetch from all relays
+//	sorter.go        collector: which mail stays at a relay
+//	cursors.go       collector: where the next fetch begins
 //	visit.go         collector: the passes of one fetch, which leave parts at the relay
 //	release.go       collector: which of these parts it removes there, or downloads again
 //	follow.go        collector: the fetches of --follow, and their pauses
