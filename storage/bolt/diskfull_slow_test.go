@@ -20,7 +20,7 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
 	"github.com/holdmail/holdmail/storage/clock"
-	"github.com/holdmail/holdmail/storage/internal/disk/disktest"
+	"github.com/holdmail/holdmail/storage/disktest"
 )
 
 // mountDisk mounts a tmpfs of the given size. This needs root.

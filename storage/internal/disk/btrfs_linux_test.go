@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/holdmail/holdmail/storage/disktest"
 	"github.com/holdmail/holdmail/storage/internal/disk"
-	"github.com/holdmail/holdmail/storage/internal/disk/disktest"
 )
 
 func TestOnlyAFileThatIsWrittenInPlaceChangesOnAFullBtrfs(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
-	"github.com/holdmail/holdmail/appliance/internal/tests/disktest"
+	"github.com/holdmail/holdmail/storage/disktest"
 )
 
 func TestAnotherSubvolumeIsTheSameDisk(t *testing.T) {

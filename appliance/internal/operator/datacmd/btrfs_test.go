@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/appliance/internal/tests/disktest"
+	"github.com/holdmail/holdmail/storage/disktest"
 )
 
 func TestAMovedDatabaseChangesOnAFullBtrfs(t *testing.T) {

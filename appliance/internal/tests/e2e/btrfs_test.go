@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdmail/holdmail/appliance/internal/tests/disktest"
+	"github.com/holdmail/holdmail/storage/disktest"
 )
 
 func TestDoctorsCommandEndsCopyOnWrite(t *testing.T) {

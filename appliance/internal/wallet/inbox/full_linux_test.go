@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/tests/disktest"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
+	"github.com/holdmail/holdmail/storage/disktest"
 	"github.com/holdmail/holdmail/storage/durable"
 )
 

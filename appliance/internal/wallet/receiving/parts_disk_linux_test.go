@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/tests/disktest"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
+	"github.com/holdmail/holdmail/storage/disktest"
 )
 
 // onDisk puts the mail folder on a disk of a size, such as 4m. It returns a function that changes the size.

@@ -1,4 +1,6 @@
 // Package disktest gives tests a small disk, and fills it. It needs root, loop devices and mkfs.
+//
+// This package is a part of the program's tests. To run a relay, begin with [github.com/holdmail/holdmail/appliance].
 package disktest
 
 import (
