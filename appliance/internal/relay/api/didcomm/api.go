@@ -197,7 +197,7 @@ func limits(of func(*http.Request) []quota.Limit, r *http.Request) []quota.Limit
 // 429 if a cap on mail or challenges is reached, and 503 if the cause is this machine or the
 // resolver.
 func (a *API) Rules() []api.Rule {
-	return []api.Rule{
+	return slices.Concat([]api.Rule{
 		{Is: mailbox.ErrNotEnvelope, Answer: api.Error{Status: http.StatusBadRequest}},
 		{Is: mailbox.ErrNoOwner, Answer: api.Error{Status: http.StatusBadRequest, Message: mailbox.ErrNoOwner.Error()}},
 		{Is: mailbox.ErrNotKept, Answer: api.Error{Status: http.StatusForbidden, Message: mailbox.ErrNotKept.Error()}},
@@ -206,31 +206,23 @@ func (a *API) Rules() []api.Rule {
 		{Is: auth.ErrChallenge, Answer: api.Error{Status: http.StatusUnauthorized, Message: auth.ErrChallenge.Error()}},
 		{Is: auth.ErrAudience, Answer: api.Error{Status: http.StatusUnauthorized, Message: auth.ErrAudience.Error()}},
 		{Is: auth.ErrSignature, Answer: api.Error{Status: http.StatusUnauthorized, Message: auth.ErrSignature.Error()}},
-		{Is: resolve.ErrUnreachable, Answer: unavailable(posting.Unresolved, 10*time.Second)},
+		{Is: resolve.ErrUnreachable, Answer: api.Unavailable(posting.Unresolved, 10*time.Second)},
 		{Is: storage.ErrInvalidID, Answer: api.Error{Status: http.StatusBadRequest, Message: "after is not an id of this mailbox"}},
 		{Is: storage.ErrFull, Answer: tooMany(posting.MailboxFull)},
 		{Is: storage.ErrTooManyChallenges, Answer: tooMany(storage.ErrTooManyChallenges.Error())},
-		{Is: storage.ErrDiskFull, Answer: unavailable(storage.ErrDiskFull.Error(), time.Minute)},
-		{Is: storage.ErrMemoryFull, Answer: unavailable(storage.ErrMemoryFull.Error(), time.Minute)},
-		{Is: storage.ErrReopening, Answer: unavailable(storage.ErrReopening.Error(), 10*time.Second)},
-		{Is: storage.ErrBroken, Answer: unavailable(storage.ErrBroken.Error(), time.Minute)},
-		{Is: storage.ErrDamaged, Answer: unavailable(storage.ErrDamaged.Error(), 10*time.Minute)},
-		{Is: storage.ErrNotReplicated, Answer: unavailable(storage.ErrNotReplicated.Error(), 10*time.Second)},
-		{Is: storage.ErrNotAnswering, Answer: unavailable(storage.ErrNotAnswering.Error(), time.Minute)},
-		{Is: storage.ErrUnavailable, Answer: unavailable(storage.ErrUnavailable.Error(), 10*time.Second)},
-		{Is: storage.ErrClosed, Answer: unavailable(storage.ErrClosed.Error(), 10*time.Second)},
-		{Is: membudget.ErrBusy, Answer: unavailable(membudget.ErrBusy.Error(), api.MemoryRetryAfter)},
+	}, api.StoreRules(), []api.Rule{
+		{Is: membudget.ErrBusy, Answer: api.Unavailable(membudget.ErrBusy.Error(), api.MemoryRetryAfter)},
 		{Is: safehttp.ErrNotHTTPS, Answer: api.Error{Status: http.StatusBadRequest, Message: safehttp.ErrNotHTTPS.Error()}},
 		{Is: safehttp.ErrEndpoint, Answer: api.Error{Status: http.StatusBadRequest}},
-		{Is: deliver.ErrBusy, Answer: unavailable(deliver.ErrBusy.Error(), 10*time.Second)},
-		{Is: deliver.ErrStopping, Answer: unavailable(deliver.ErrStopping.Error(), 10*time.Second)},
+		{Is: deliver.ErrBusy, Answer: api.Unavailable(deliver.ErrBusy.Error(), 10*time.Second)},
+		{Is: deliver.ErrStopping, Answer: api.Unavailable(deliver.ErrStopping.Error(), 10*time.Second)},
 		{Is: subscription.ErrURL, Answer: api.Error{Status: http.StatusBadRequest, Message: subscription.ErrURL.Error()}},
 		{Is: subscription.ErrCode, Answer: api.Error{Status: http.StatusBadRequest, Message: subscription.ErrCode.Error()}},
 		{Is: subscription.ErrFull, Answer: tooMany(subscription.ErrFull.Error())},
-		{Is: subscription.ErrBusy, Answer: unavailable(subscription.ErrBusy.Error(), time.Minute)},
+		{Is: subscription.ErrBusy, Answer: api.Unavailable(subscription.ErrBusy.Error(), time.Minute)},
 		{Is: subscription.ErrTooOften, Answer: api.Error{Status: http.StatusTooManyRequests, Message: subscription.ErrTooOften.Error(), RetryAfter: 10 * time.Minute}},
-		{Is: storage.ErrGone, Answer: unavailable("the mailbox changed while it was read", time.Second)},
-	}
+		{Is: storage.ErrGone, Answer: api.Unavailable("the mailbox changed while it was read", time.Second)},
+	})
 }
 
 func badRequest(message string) *api.Error {
@@ -239,8 +231,4 @@ func badRequest(message string) *api.Error {
 
 func tooMany(message string) api.Error {
 	return api.Error{Status: http.StatusTooManyRequests, Message: message, RetryAfter: time.Minute}
-}
-
-func unavailable(message string, retryAfter time.Duration) api.Error {
-	return api.Error{Status: http.StatusServiceUnavailable, Message: message, RetryAfter: retryAfter}
 }

@@ -8,6 +8,7 @@ package hooks
 import (
 	"context"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookroute"
@@ -139,25 +140,13 @@ func (a *API) hookRoutes() (routes []api.Route) {
 // Rules maps errors to answers. A full relay answers 503, so that senders try again and no
 // delivery is lost.
 func (a *API) Rules() []api.Rule {
-	return []api.Rule{
-		{Is: storage.ErrFull, Answer: unavailable("too many deliveries wait", time.Minute)},
-		{Is: storage.ErrDiskFull, Answer: unavailable(storage.ErrDiskFull.Error(), time.Minute)},
-		{Is: storage.ErrMemoryFull, Answer: unavailable(storage.ErrMemoryFull.Error(), time.Minute)},
-		{Is: storage.ErrReopening, Answer: unavailable(storage.ErrReopening.Error(), 10*time.Second)},
-		{Is: storage.ErrBroken, Answer: unavailable(storage.ErrBroken.Error(), time.Minute)},
-		{Is: storage.ErrDamaged, Answer: unavailable(storage.ErrDamaged.Error(), 10*time.Minute)},
-		{Is: storage.ErrNotReplicated, Answer: unavailable(storage.ErrNotReplicated.Error(), 10*time.Second)},
-		{Is: storage.ErrNotAnswering, Answer: unavailable(storage.ErrNotAnswering.Error(), time.Minute)},
-		{Is: storage.ErrUnavailable, Answer: unavailable(storage.ErrUnavailable.Error(), 10*time.Second)},
-		{Is: storage.ErrClosed, Answer: unavailable(storage.ErrClosed.Error(), 10*time.Second)},
-		{Is: hookqueue.ErrClock, Answer: unavailable(hookqueue.ErrClock.Error(), time.Minute)},
-		{Is: membudget.ErrBusy, Answer: unavailable(membudget.ErrBusy.Error(), busyRetryAfter)},
-		{Is: membudget.ErrPreempted, Answer: unavailable(membudget.ErrPreempted.Error(), busyRetryAfter)},
-	}
-}
-
-func unavailable(message string, retryAfter time.Duration) api.Error {
-	return api.Error{Status: http.StatusServiceUnavailable, Message: message, RetryAfter: retryAfter}
+	return slices.Concat([]api.Rule{
+		{Is: storage.ErrFull, Answer: api.Unavailable("too many deliveries wait", time.Minute)},
+	}, api.StoreRules(), []api.Rule{
+		{Is: hookqueue.ErrClock, Answer: api.Unavailable(hookqueue.ErrClock.Error(), time.Minute)},
+		{Is: membudget.ErrBusy, Answer: api.Unavailable(membudget.ErrBusy.Error(), busyRetryAfter)},
+		{Is: membudget.ErrPreempted, Answer: api.Unavailable(membudget.ErrPreempted.Error(), busyRetryAfter)},
+	})
 }
 
 func badRequest(message string) *api.Error {

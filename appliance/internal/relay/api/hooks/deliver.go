@@ -101,7 +101,7 @@ func closeUnread(r *http.Request, err error) error {
 	if !api.HasBody(r) || !isOutOfMemory(err) {
 		return err
 	}
-	e := unavailable(membudget.ErrBusy.Error(), busyRetryAfter)
+	e := api.Unavailable(membudget.ErrBusy.Error(), busyRetryAfter)
 	e.Close, e.Cause = true, err
 	return &e
 }

@@ -128,5 +128,5 @@ func (a *API) Rules() []api.Rule {
 }
 
 func unavailable(message string) api.Error {
-	return api.Error{Status: http.StatusServiceUnavailable, Message: message, RetryAfter: 10 * time.Second}
+	return api.Unavailable(message, 10*time.Second)
 }
