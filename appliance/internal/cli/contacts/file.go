@@ -22,23 +22,31 @@ var ErrTaken = errors.New("already has a different DID")
 
 // Read returns the contacts in the file at path. A missing file is an empty list.
 func Read(path string) (List, error) {
-	f, err := durable.OpenFile(path, os.O_RDONLY, 0)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
+	list := listBuilder{byName: map[string]Contact{}}
+	if err := readEntries(path, list.add); err != nil {
 		return nil, err
 	}
-	defer f.Close()
-	list := listBuilder{byName: map[string]Contact{}}
-	text, err := durable.ReadText(f, maxFile)
-	if err == nil {
-		err = durable.EachEntry(text, func(_ int, entry string) error { return list.add(entry) })
+	return list.List, nil
+}
+
+// readEntries calls add with each entry of a file, until the first error. A missing file has no entries.
+func readEntries(path string, add func(entry string) error) error {
+	f, err := durable.OpenFile(path, os.O_RDONLY, 0)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return err
 	}
-	return list.List, nil
+	defer f.Close()
+	text, err := durable.ReadText(f, maxFile)
+	if err == nil {
+		err = durable.EachEntry(text, func(_ int, entry string) error { return add(entry) })
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return nil
 }
 
 // listBuilder collects the contacts of a file.

@@ -3,8 +3,6 @@ package contacts
 import (
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"slices"
 	"strings"
 
@@ -125,28 +123,14 @@ func forgetMoves(path string) error {
 
 // readMoves returns the lines of a file, which may be missing. With an error, it returns those before the damage.
 func readMoves(path string) (moves []move, err error) {
-	f, err := durable.OpenFile(path, os.O_RDONLY, 0)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	text, err := durable.ReadText(f, maxFile)
-	if err == nil {
-		err = durable.EachEntry(text, func(_ int, entry string) error {
-			m, err := parseMove(entry)
-			if err == nil {
-				moves = append(moves, m)
-			}
-			return err
-		})
-	}
-	if err != nil {
-		return moves, fmt.Errorf("%s: %w", path, err)
-	}
-	return moves, nil
+	err = readEntries(path, func(entry string) error {
+		m, err := parseMove(entry)
+		if err == nil {
+			moves = append(moves, m)
+		}
+		return err
+	})
+	return moves, err
 }
 
 func parseMove(entry string) (m move, err error) {
