@@ -37,6 +37,34 @@ func ReadJSON(r io.Reader, maxBytes int64) ([]byte, error) {
 	return []byte(text), nil
 }
 
+// ReadSecret returns the JSON in a regular file that has a secret. It returns errExposed, wrapped, if other users have
+// access to the file. kind names the expected file in other errors, as in "an identity file".
+func ReadSecret(path, kind string, maxBytes int64, errExposed error) ([]byte, error) {
+	if stat, err := os.Stat(path); err == nil && stat.IsDir() { // Windows would only deny access
+		return nil, fmt.Errorf("%s is not %s", path, kind)
+	}
+	f, err := OpenFile(path, os.O_RDONLY, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	stat, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	if !stat.Mode().IsRegular() {
+		return nil, fmt.Errorf("%s is not %s", path, kind)
+	}
+	if IsExposed(stat) {
+		return nil, fmt.Errorf("%s: %w", path, errExposed)
+	}
+	text, err := ReadJSON(f, maxBytes)
+	if err != nil {
+		return nil, fmt.Errorf("%s is not %s: %w", path, kind, err)
+	}
+	return text, nil
+}
+
 // CheckJSON returns an error with the line and the cause unless a decoded text is JSON. The error omits the text, because
 // it may have a key.
 func CheckJSON(text []byte) error {

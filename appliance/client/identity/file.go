@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/did"
@@ -60,29 +59,7 @@ func Open(path string) (*Identity, error) {
 }
 
 func read(path string) ([]byte, error) {
-	if stat, err := os.Stat(path); err == nil && stat.IsDir() { // Windows would only deny access
-		return nil, fmt.Errorf("%s is not an identity file", path)
-	}
-	f, err := durable.OpenFile(path, os.O_RDONLY, 0)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	stat, err := f.Stat()
-	if err != nil {
-		return nil, err
-	}
-	if !stat.Mode().IsRegular() {
-		return nil, fmt.Errorf("%s is not an identity file", path)
-	}
-	if durable.IsExposed(stat) {
-		return nil, fmt.Errorf("%s: %w", path, ErrExposed)
-	}
-	text, err := durable.ReadJSON(f, maxFile)
-	if err != nil {
-		return nil, fmt.Errorf("%s is not an identity file: %w", path, err)
-	}
-	return text, nil
+	return durable.ReadSecret(path, "an identity file", maxFile, ErrExposed)
 }
 
 // isFile reports whether a text is meant as an identity file. It may be a damaged one.

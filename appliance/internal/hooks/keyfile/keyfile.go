@@ -6,8 +6,6 @@ package keyfile
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
-	"os"
 
 	"github.com/holdmail/holdmail/storage/durable"
 )
@@ -35,24 +33,5 @@ func Create(path string, key json.Marshaler, c Computer) error {
 
 // Read returns the JSON in a key file. It returns ErrExposed if other users can read the file.
 func Read(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	stat, err := f.Stat()
-	if err != nil {
-		return nil, err
-	}
-	if !stat.Mode().IsRegular() {
-		return nil, fmt.Errorf("%s is not a key file of holdmail pair", path)
-	}
-	if durable.IsExposed(stat) {
-		return nil, fmt.Errorf("%s: %w", path, ErrExposed)
-	}
-	text, err := durable.ReadJSON(f, maxFile)
-	if err != nil {
-		return nil, fmt.Errorf("%s is not a key file of holdmail pair: %w", path, err)
-	}
-	return text, nil
+	return durable.ReadSecret(path, "a key file of holdmail pair", maxFile, ErrExposed)
 }
