@@ -19,6 +19,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/operator/wholebackup"
 	"github.com/holdmail/holdmail/appliance/internal/settings/envfile"
 	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
 
@@ -43,7 +44,7 @@ func TestEveryFileOfARelayHasARowAndComesBack(t *testing.T) {
 	})
 	t.Run("ACME", func(t *testing.T) {
 		r := newACMERelay(t)
-		r.useACMEServer(t, startACME(t, acmeOptions{tlsPort: portOf(t, r), httpPort: freePort(t), life: usualLife}))
+		r.useACMEServer(t, startACME(t, acmeOptions{tlsPort: portOf(t, r), httpPort: porttest.Reserved(t), life: usualLife}))
 		settings := r.useSettings(t)
 		r.start(t)
 		checkFiles(t, r, settings, "acme", "acme-ca.pem")

@@ -5,6 +5,8 @@ package e2e
 import (
 	"os"
 	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 // backupMachine is a script that turns a mount namespace into a machine on which nobody runs the relay. The
@@ -39,7 +41,7 @@ func TestOnlyTheOwnerOfARelayCanBackItUp(t *testing.T) {
 	t.Parallel()
 	watchSource()
 	cmd := newMachine(t, backupMachine)
-	cmd.Env = append(os.Environ(), "HOLDMAIL="+binary, "ARCHON_DIDCOMM_PORT="+freePort(t))
+	cmd.Env = append(os.Environ(), "HOLDMAIL="+binary, "ARCHON_DIDCOMM_PORT="+porttest.Reserved(t))
 	got, err := cmd.CombinedOutput()
 	const want = `= a member of the group
 last backup  none: see holdmail backup --help

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 func TestAWalletHasItsMailBesideANodeThroughCaddy(t *testing.T) {
@@ -20,7 +22,7 @@ func TestAWalletHasItsMailBesideANodeThroughCaddy(t *testing.T) {
 	page := examples(t, "archon.md", "holdmail beside a node, through Caddy")
 	r := startRelay(t, settings(strings.ReplaceAll(page, "http://localhost:4224", n.URL))...)
 	site := regexp.MustCompile(`(?ms)^node\.example\.org \{.*?^\}`).FindString(page)
-	front := "http://127.0.0.1:" + freePort(t)
+	front := "http://127.0.0.1:" + porttest.Reserved(t)
 	site = strings.NewReplacer(
 		"node.example.org", front,
 		"127.0.0.1:4236", strings.TrimPrefix(r.URL, "http://"),

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 // The relay has the settings of docs/proxy.md, and the proxy has the configuration there. Only the
@@ -45,7 +47,7 @@ func wantOwnBudgets(t *testing.T, proxy func(port, dir string) (*exec.Cmd, strin
 	r.Run = slices.Concat(inside, r.Run)
 	r.spawn(t)
 
-	port, dir := freePort(t), t.TempDir()
+	port, dir := porttest.Reserved(t), t.TempDir()
 	program, text := proxy(port, dir)
 	text = strings.ReplaceAll(text, "127.0.0.1:4236", strings.TrimPrefix(r.URL, "http://"))
 	if err := os.WriteFile(filepath.Join(dir, "proxy.conf"), []byte(text), 0o600); err != nil {

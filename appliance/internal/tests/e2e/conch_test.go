@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 func TestConchGatewayGetsWhatWasKeptOverAKill(t *testing.T) {
@@ -128,7 +130,7 @@ func TestConchGatewayAndPullShareARelayThatMoves(t *testing.T) {
 	path := h.addHook(t, "own")
 	g := pairConch(t, h.relay, setupCode(t, h.run(t, "pair", "--show")))
 	g.start(t)
-	h.run(t, "pull", "--once", "--relay", h.relay.URL, "--to", "http://127.0.0.1:"+freePort(t))
+	h.run(t, "pull", "--once", "--relay", h.relay.URL, "--to", "http://127.0.0.1:"+porttest.Reserved(t))
 	var want []string
 	sendToBoth := func(body string) {
 		t.Helper()

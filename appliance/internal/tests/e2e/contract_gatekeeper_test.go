@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 func TestOnlyTheFirstKeyOfADocumentIsUsed(t *testing.T) {
@@ -80,7 +82,7 @@ func wantGatekeeperDown(t *testing.T, r *relay) {
 }
 
 func TestFetchWorksOnceTheGatekeeperIsUp(t *testing.T) {
-	address := "127.0.0.1:" + freePort(t)
+	address := "127.0.0.1:" + porttest.Reserved(t)
 	r := startRelay(t, "ARCHON_GATEKEEPER_URL=http://"+address)
 	w := newWallet(t)
 	w.DID = "did:cid:z1"

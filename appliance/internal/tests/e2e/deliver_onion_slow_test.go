@@ -12,12 +12,14 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 // A client that names a Redis server as the endpoint cannot make it run a command.
 func TestDeliverSendsNoCommandToRedis(t *testing.T) {
 	t.Parallel()
-	port := freePort(t)
+	port := porttest.Reserved(t)
 	redis := exec.CommandContext(t.Context(), program(t, "redis-server"), "--port", port, "--bind", "127.0.0.1", "--save", "", "--appendonly", "no")
 	redis.Dir = t.TempDir()
 	redis.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // also ends it when the tests time out

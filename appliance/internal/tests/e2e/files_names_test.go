@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/hooks/keyfile"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/internal/tests/proxytest"
 )
 
@@ -112,7 +113,7 @@ func newHomeWithPrograms(t *testing.T) homeWithPrograms {
 	h.run(t, "pull", "--once", "--relay", h.relay.URL, "--to", app.URL) // the relay learns of the hook
 	ca := newCertificateAuthority(t)
 	return homeWithPrograms{h, hook, strings.NewReplacer(
-		"@RELAY", h.relay.URL, "@APP", app.URL, "@CLOSED", freePort(t), "@AUTHORITY", filepath.Dir(ca.File),
+		"@RELAY", h.relay.URL, "@APP", app.URL, "@CLOSED", porttest.Reserved(t), "@AUTHORITY", filepath.Dir(ca.File),
 		"@TLS_RELAY", serveSignedBy(t, ca, proxytest.To(h.relay.URL)), "@TLS_APP", serveSignedBy(t, ca, answer),
 	).Replace}
 }

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 // cluster is three relays on one Redis server. Its own URL is that of a load balancer, which sends each request
@@ -32,7 +34,7 @@ func balancer(t testing.TB, name, port, dir string) (command *exec.Cmd, configur
 // startCluster starts relays with the settings env, and Caddy or nginx in front of them.
 func startCluster(t *testing.T, proxy string, env ...string) cluster {
 	t.Helper()
-	port, dir := freePort(t), t.TempDir()
+	port, dir := porttest.Reserved(t), t.TempDir()
 	command, text := balancer(t, proxy, port, dir)
 	c := cluster{relays: startSharing(t, 3, append(env, "HOLDMAIL_TRUSTED_PROXIES=127.0.0.1,::1")...)}
 	for i, r := range c.relays {

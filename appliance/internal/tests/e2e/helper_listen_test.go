@@ -4,6 +4,8 @@ import (
 	"net"
 	"syscall"
 	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 // listenTCP is net.Listen for a port that somebody needs again after Close. While another test starts a program, the new
@@ -28,7 +30,7 @@ func (l closingListener) Close() error {
 
 func TestAClosedPortIsFreeDespiteACopyOfItsSocket(t *testing.T) {
 	t.Parallel()
-	address := "127.0.0.1:" + freePort(t)
+	address := "127.0.0.1:" + porttest.Reserved(t)
 	l, err := listenTCP(address)
 	if err != nil {
 		t.Fatal(err)

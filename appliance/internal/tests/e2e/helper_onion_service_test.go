@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/internal/tests/e2e/internal/tornet"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 // theTorNetwork is shared, since a network needs 15 seconds for its first consensus. The first test that needs it
@@ -17,7 +18,7 @@ import (
 var theTorNetwork = sync.OnceValues(func() (*tornet.Network, error) {
 	n := new(tornet.Network)
 	atExit = append(atExit, n.Stop)
-	return n, n.Start(filepath.Join(filepath.Dir(binary), "tornet"), findPort)
+	return n, n.Start(filepath.Join(filepath.Dir(binary), "tornet"), porttest.Reserve)
 })
 
 // startTorNetwork returns the lines of torrc that make a Tor part of the network, once that is ready.
@@ -45,7 +46,7 @@ type onionService struct {
 // network.
 func startTor(t testing.TB, target string, options ...string) onionService {
 	t.Helper()
-	network, dir, port := startTorNetwork(t), t.TempDir(), freePort(t)
+	network, dir, port := startTorNetwork(t), t.TempDir(), porttest.Reserved(t)
 	service := filepath.Join(dir, "service")
 	lines := append([]string{
 		"SocksPort 127.0.0.1:" + port + " ExtendedErrors",

@@ -17,6 +17,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 // buildPebble builds the module in acme/: Let's Encrypt's ACME server for tests,
@@ -52,7 +54,7 @@ func startACME(t testing.TB, o acmeOptions) *acmeServer {
 	}
 	ca := newCertificateAuthority(t)
 	own := ca.issue(t)
-	api, management, dns := "127.0.0.1:"+freePort(t), "127.0.0.1:"+freePort(t), "127.0.0.1:"+freePort(t)
+	api, management, dns := "127.0.0.1:"+porttest.Reserved(t), "127.0.0.1:"+porttest.Reserved(t), "127.0.0.1:"+porttest.Reserved(t)
 	config, err := json.Marshal(map[string]any{"pebble": map[string]any{
 		"listenAddress": api, "managementListenAddress": management,
 		"certificate": own.Chain, "privateKey": own.Key,
@@ -75,7 +77,7 @@ func startACME(t testing.TB, o acmeOptions) *acmeServer {
 		log:       &output{},
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	names := s.run(ctx, t, "pebble-challtestsrv", "-dnsserver", dns, "-defaultIPv6", "", "-management", "127.0.0.1:"+freePort(t),
+	names := s.run(ctx, t, "pebble-challtestsrv", "-dnsserver", dns, "-defaultIPv6", "", "-management", "127.0.0.1:"+porttest.Reserved(t),
 		"-http01", "", "-https01", "", "-tlsalpn01", "", "-doh", "")
 	server := s.run(ctx, t, "pebble", "-config", file, "-dnsserver", dns, "-strict")
 	s.stop = func() { cancel(); <-names; <-server }

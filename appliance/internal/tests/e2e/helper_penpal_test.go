@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
 )
@@ -28,7 +29,7 @@ type penPal struct {
 // newPenPal returns a person without an identity, on a machine without a relay, Tor and a Gatekeeper.
 func newPenPal(t testing.TB, env ...string) *penPal {
 	t.Helper()
-	p, closed := &penPal{home: t.TempDir()}, freePort(t)
+	p, closed := &penPal{home: t.TempDir()}, porttest.Reserved(t)
 	p.env = append([]string{
 		"HOME=" + p.home, "XDG_CONFIG_HOME=", "ARCHON_BIND_ADDRESS=127.0.0.1", "ARCHON_DIDCOMM_PORT=" + closed,
 		"ARCHON_DIDCOMM_TOR_PROXY=127.0.0.1:" + closed, "ARCHON_GATEKEEPER_URL=http://127.0.0.1:" + closed,

@@ -14,6 +14,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 // receiver is the program on the home computer that handles webhooks: receiver.mjs.
@@ -31,7 +33,7 @@ type receiver struct {
 func startReceiver(t testing.TB) *receiver {
 	t.Helper()
 	installClients(t)
-	port, node := freePort(t), program(t, "node")
+	port, node := porttest.Reserved(t), program(t, "node")
 	r := &receiver{URL: "http://127.0.0.1:" + port, journal: filepath.Join(t.TempDir(), "journal")}
 	r.command = func() *exec.Cmd {
 		cmd := exec.Command(node, "receiver.mjs")

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -39,7 +38,7 @@ type relay struct {
 func newRelay(t testing.TB, env ...string) *relay {
 	t.Helper()
 	watchSource()
-	port := freePort(t)
+	port := porttest.Reserved(t)
 	r := &relay{
 		Dir:    t.TempDir(),
 		URL:    "http://127.0.0.1:" + port,
@@ -53,31 +52,6 @@ func newRelay(t testing.TB, env ...string) *relay {
 		"HOLDMAIL_RATE_LIMIT=off",                            // all tests have the same source
 	}, env...)
 	return r
-}
-
-// freePort returns a port that no other test and no connection takes, even while its server is down.
-func freePort(t testing.TB) string {
-	t.Helper()
-	port, err := findPort()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return port
-}
-
-// usedPorts are the ports that findPort has returned. A reservation covers only one network namespace.
-var usedPorts sync.Map
-
-func findPort() (string, error) {
-	for {
-		port, err := porttest.Reserve()
-		if err != nil {
-			return "", err
-		}
-		if _, used := usedPorts.LoadOrStore(port, true); !used {
-			return port, nil
-		}
-	}
 }
 
 // startRelay starts a relay and returns once it accepts deposits. It ends with the

@@ -13,11 +13,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/internal/tests/proxytest"
 	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
 
-var sharedPort = sync.OnceValues(findPort)
+var sharedPort = sync.OnceValues(porttest.Reserve)
 
 // sharedName returns the public URL of relays that share a Redis server. Nothing listens there.
 func sharedName(t testing.TB) string {

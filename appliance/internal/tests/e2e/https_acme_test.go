@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 const domain = "mail.example.org"
@@ -34,12 +36,12 @@ func TestACMECertificateSurvivesARestart(t *testing.T) {
 	for _, kind := range []string{"tls-alpn-01", "http-01"} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
-			http := freePort(t)
+			http := porttest.Reserved(t)
 			r := newACMERelay(t)
 			o := acmeOptions{tlsPort: portOf(t, r), httpPort: http, life: usualLife}
 			if kind == "http-01" {
 				r.Env = append(r.Env, "HOLDMAIL_ACME_HTTP_PORT="+http)
-				o.tlsPort = freePort(t) // no server there
+				o.tlsPort = porttest.Reserved(t) // no server there
 			}
 			s := startACME(t, o)
 			r.useACMEServer(t, s)
@@ -73,8 +75,8 @@ func TestACMECertificateSurvivesARestart(t *testing.T) {
 // The router does not forward the port at first. A restart makes no new order, and the owner's command does.
 func TestAFailedOrderIsShownAndRepeatedOnDemand(t *testing.T) {
 	t.Parallel()
-	r, outside := newACMERelay(t, "HOLDMAIL_CONTROL="+filepath.Join(t.TempDir(), "s")), freePort(t)
-	r.useACMEServer(t, startACME(t, acmeOptions{tlsPort: outside, httpPort: freePort(t), life: usualLife}))
+	r, outside := newACMERelay(t, "HOLDMAIL_CONTROL="+filepath.Join(t.TempDir(), "s")), porttest.Reserved(t)
+	r.useACMEServer(t, startACME(t, acmeOptions{tlsPort: outside, httpPort: porttest.Reserved(t), life: usualLife}))
 	r.spawn(t)
 	r.logs(t, "ordering a certificate failed")
 	r.stop(t)
@@ -120,7 +122,7 @@ func forwardPort(t testing.TB, from, to string) {
 func TestACMECertificateIsRenewed(t *testing.T) {
 	t.Parallel()
 	r := newACMERelay(t)
-	s := startACME(t, acmeOptions{tlsPort: portOf(t, r), httpPort: freePort(t), life: 30 * time.Second})
+	s := startACME(t, acmeOptions{tlsPort: portOf(t, r), httpPort: porttest.Reserved(t), life: 30 * time.Second})
 	r.useACMEServer(t, s)
 	r.start(t)
 	first, err := r.serial()

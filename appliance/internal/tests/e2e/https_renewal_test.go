@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 // usualLife puts Pebble's window for renewal, which has two days, far from the start of a certificate.
@@ -45,7 +47,7 @@ func TestRenewAsksTheACMEServerAndForceReplaces(t *testing.T) {
 	t.Parallel()
 	const now = `{"suggestedWindow":{"start":"2020-01-01T00:00:00Z","end":"2020-01-02T00:00:00Z"}}`
 	r := newACMERelay(t, "HOLDMAIL_CONTROL="+filepath.Join(t.TempDir(), "s"))
-	s := startACME(t, acmeOptions{tlsPort: portOf(t, r), httpPort: freePort(t), life: usualLife})
+	s := startACME(t, acmeOptions{tlsPort: portOf(t, r), httpPort: porttest.Reserved(t), life: usualLife})
 	r.useACMEServer(t, s)
 	r.start(t)
 	renew := func(want string, fails, replaces bool, flags ...string) {

@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 const draftText = "document.getElementById('draft').value"
@@ -115,7 +117,7 @@ func checkInboxBanners(t *testing.T, b *tab) {
 
 func checkInboxNewLink(t *testing.T, b *tab) {
 	r, ann, ben := annAndBen(t)
-	other, port := newPenPal(t).at(t, r.URL), freePort(t)
+	other, port := newPenPal(t).at(t, r.URL), porttest.Reserved(t)
 	other.must(t, "contact", "add", "Ben", string(ben.DID))
 	link, command := ann.inbox(t, "--port", port)
 	command.prints(t, "out of sight for a day")

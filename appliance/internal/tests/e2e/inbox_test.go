@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
@@ -249,7 +250,7 @@ func TestTheInboxAtAFixedPortAdvisesNoTunnelAndRefusesATakenOne(t *testing.T) {
 	t.Parallel()
 	_, ann, _ := annAndBen(t)
 	ann.env = append(ann.env, "SSH_CONNECTION=", "SSH_TTY=")
-	port := freePort(t)
+	port := porttest.Reserved(t)
 	link, first := ann.inbox(t, "--port", port)
 	wallettest.OpenPage(t, link)
 	if stdout, stderr, code := outcomeOf(t, ann.command("inbox", "--port", port)); stdout != "" || code != 1 || !strings.Contains(stderr, "another --port") {

@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 )
 
@@ -52,7 +53,7 @@ func startScript(t *testing.T, p *penPal, script string) (kill func()) {
 func TestTheBotOfTheDocsMissesNothingUnderKills(t *testing.T) {
 	t.Parallel()
 	r := startRelay(t)
-	p := newPenPal(t).at(t, r.URL, "--fallback", "http://127.0.0.1:"+freePort(t)) // each read exits with 75
+	p := newPenPal(t).at(t, r.URL, "--fallback", "http://127.0.0.1:"+porttest.Reserved(t)) // each read exits with 75
 	handler := []byte("#!/bin/sh\ncat >>handled\n")
 	if err := cmp.Or(os.Symlink(tested, filepath.Join(p.home, "holdmail")), writeProgram(filepath.Join(p.home, "handle"), handler)); err != nil {
 		t.Fatal(err)

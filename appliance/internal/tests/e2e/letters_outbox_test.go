@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 )
 
@@ -345,7 +346,7 @@ func TestMyRelayStandsInForTorOnlyIfItDidAtFirst(t *testing.T) {
 	}))
 	defer own.Close()
 	tor, _ := startSOCKS(t, strings.TrimPrefix(f.door.URL, "http://"))
-	noTor, hidden := "127.0.0.1:"+freePort(t), newPenPal(t).at(t, unservedOnionName)
+	noTor, hidden := "127.0.0.1:"+porttest.Reserved(t), newPenPal(t).at(t, unservedOnionName)
 	f.door.set(doorOff)
 	for first, wantAsked := range map[string]bool{tor: false, noTor: true} {
 		ann := newPenPal(t).at(t, own.URL)

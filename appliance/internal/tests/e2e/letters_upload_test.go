@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/internal/tests/proxytest"
 	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
@@ -133,7 +134,7 @@ func TestAPhotoThatWasWrittenOfflinePassesAProxysSizeLimit(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r, port, dir, photo := startRelay(t, roomOfTheGuide()...), freePort(t), t.TempDir(), noiseOf(2_000_000)
+			r, port, dir, photo := startRelay(t, roomOfTheGuide()...), porttest.Reserved(t), t.TempDir(), noiseOf(2_000_000)
 			ann, ben := newPenPal(t), newPenPal(t).at(t, r.URL)
 			ann.at(t, "http://127.0.0.1:"+port)
 			file := savedAs(t, "photo.jpg", photo)

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
 
@@ -47,7 +48,7 @@ func runAsPrinted(t testing.TB, r *relay, text string) string {
 
 func TestMailInDatabaseZeroIsServedUntilItIsMoved(t *testing.T) {
 	t.Parallel()
-	port, ann := freePort(t), newWallet(t)
+	port, ann := porttest.Reserved(t), newWallet(t)
 	server := startRedis(t, "--port", port, "--bind", "127.0.0.1", "--appendonly", "no")
 	server.Do(t, "ACL", "SETUSER", "ann", "on", ">hidden", "~*", "&*", "+@all")
 	url := "redis://ann:hidden@127.0.0.1:" + port
@@ -119,7 +120,7 @@ func TestDatabaseZeroOfAnotherInstallationIsLeftAlone(t *testing.T) {
 
 func TestURLNamesTheAuthorityAndTheServer(t *testing.T) {
 	t.Parallel()
-	authority, port := newCertificateAuthority(t), freePort(t)
+	authority, port := newCertificateAuthority(t), porttest.Reserved(t)
 	certificate := authority.issue(t)
 	startRedis(t, "--tls-port", port, "--bind", "127.0.0.2", "--tls-auth-clients", "no", "--appendonly", "no",
 		"--tls-cert-file", certificate.Chain, "--tls-key-file", certificate.Key, "--tls-ca-cert-file", authority.File)

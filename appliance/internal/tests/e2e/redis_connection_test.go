@@ -8,12 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
 
 func TestRedisWithTLS(t *testing.T) {
 	t.Parallel()
-	authority, port := newCertificateAuthority(t), freePort(t)
+	authority, port := newCertificateAuthority(t), porttest.Reserved(t)
 	certificate := authority.issue(t)
 	s := redistest.New(t, "--tls-port", port, "--bind", "127.0.0.1", "--tls-auth-clients", "no",
 		"--tls-cert-file", certificate.Chain, "--tls-key-file", certificate.Key, "--tls-ca-cert-file", authority.File)

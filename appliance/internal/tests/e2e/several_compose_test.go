@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
 
@@ -63,7 +64,7 @@ func redisArguments(text string) (args []string) {
 // frontWith starts Caddy with a site, and returns it like a relay.
 func frontWith(t *testing.T, site string) *relay {
 	t.Helper()
-	port, dir := freePort(t), t.TempDir()
+	port, dir := porttest.Reserved(t), t.TempDir()
 	command, text := caddy(t, port, dir, site)
 	if err := os.WriteFile(filepath.Join(dir, "proxy.conf"), []byte(text), 0o600); err != nil {
 		t.Fatal(err)

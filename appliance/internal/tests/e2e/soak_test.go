@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 // soak is a relay on a small disk and a board without a clock chip, with everything that uses it.
@@ -74,7 +76,7 @@ func newSoak(t *testing.T, seed uint64) *soak {
 	s.far.Env = append(s.far.Env, "HOLDMAIL_PUBLIC_URL=https://localhost:"+s.far.port())
 	s.far.start(t)
 
-	metrics := "127.0.0.1:" + freePort(t)
+	metrics := "127.0.0.1:" + porttest.Reserved(t)
 	s.home = newHomeComputer(t, "SSL_CERT_FILE="+ca.File, atHome, "HOLDMAIL_ROUTE_TIMEOUT=2", "HOLDMAIL_DISK_FLOOR=0", "HOLDMAIL_METRICS="+metrics,
 		withOpenPayload, "HOLDMAIL_OPENPAYLOAD_MAX_BYTES=16gb", // the disk is the limit
 		"HOLDMAIL_TRUSTED_PROXIES=127.0.0.1", "ARCHON_DIDCOMM_MAX_CHALLENGES=10000000") // strangers must not use up all challenges

@@ -6,6 +6,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 // statusMachine is a script that turns a mount namespace into a machine with several users. nobody runs
@@ -68,7 +70,7 @@ done
 func TestStatusFindsTheRelayOfEachUser(t *testing.T) {
 	t.Parallel()
 	watchSource()
-	port, other := freePort(t), freePort(t)
+	port, other := porttest.Reserved(t), porttest.Reserved(t)
 	cmd := newMachine(t, statusMachine)
 	cmd.Env = append(os.Environ(), "HOLDMAIL="+binary, "ROOT="+machineRoot, "PORT="+port, "OTHER_PORT="+other)
 	got, err := cmd.CombinedOutput()

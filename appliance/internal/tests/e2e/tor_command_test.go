@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/tests/e2e/internal/tornet"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 // One run of "holdmail tor --write" creates an onion service and checks that it
@@ -18,7 +19,7 @@ import (
 // relay's socket belongs to its group, as with the systemd unit.
 func TestTorCommandMakesTheRelayReachable(t *testing.T) {
 	t.Parallel()
-	r, dir, socks := startOnionRelay(t), t.TempDir(), "127.0.0.1:"+freePort(t)
+	r, dir, socks := startOnionRelay(t), t.TempDir(), "127.0.0.1:"+porttest.Reserved(t)
 	file, settings, service := filepath.Join(dir, "torrc"), filepath.Join(dir, "holdmail.env"), filepath.Join(dir, "service")
 	before := startTorNetwork(t) + "User debian-tor\nSocksPort " + socks + "\nDataDirectory " + filepath.Join(dir, "data") + "\nLog notice file " + filepath.Join(dir, "log") + "\n"
 	for path, text := range map[string]string{file: before, settings: "HOLDMAIL_ONION_LISTEN=" + r.socket + "\n"} {

@@ -5,6 +5,8 @@ package e2e
 import (
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 // Each of the two knows only the port of their own relay, and the onion name in the other's DID.
@@ -31,12 +33,12 @@ func TestTwoPeopleWriteToEachOtherThroughTor(t *testing.T) {
 	bob.must(t, "send", "ann", "anonymous", "--anonymous", "--retry", "2m")
 	bob.must(t, "send", "ann", "by my relay", "--via", far.tor.Onion, "--retry", "2m")
 	// Without a Tor that he can use, his relay delivers.
-	bob.env = append(bob.env, "ARCHON_DIDCOMM_TOR_PROXY=127.0.0.1:"+freePort(t))
+	bob.env = append(bob.env, "ARCHON_DIDCOMM_TOR_PROXY=127.0.0.1:"+porttest.Reserved(t))
 	bob.must(t, "send", "ann", "without Tor", "--retry", "2m")
 	bob.fails(t, 75, "needs Tor", "send", "ann", "not by my relay", "--anonymous")
 
 	// Away from home, Ann reads through Tor.
-	ann.env = append(ann.env, "ARCHON_DIDCOMM_PORT="+freePort(t), "ARCHON_DIDCOMM_TOR_PROXY="+far.tor.Socks)
+	ann.env = append(ann.env, "ARCHON_DIDCOMM_PORT="+porttest.Reserved(t), "ARCHON_DIDCOMM_TOR_PROXY="+far.tor.Socks)
 	ann.reads(t, "anonymous,by my relay,without Tor")
 
 	far.kill(t)

@@ -76,7 +76,7 @@ func TestTorCommandUsesTheServiceManager(t *testing.T) {
 	if err := writeProgram(filepath.Join(place, "bin", "systemctl"), []byte(torManager)); err != nil {
 		t.Fatal(err)
 	}
-	port, socks := freePort(t), porttest.Closed(t)
+	port, socks := porttest.Reserved(t), porttest.Closed(t)
 	cmd := newMachine(t, torMachine)
 	cmd.Env = append(os.Environ(), "PLACE="+place, "HOLDMAIL="+binary, "ROOT="+machineRoot, "PORT="+port, "SOCKS="+socks)
 	text, err := cmd.CombinedOutput()

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/internal/tests/e2e/internal/tornet"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 func TestNoPacketLeavesWithoutRealTor(t *testing.T) {
@@ -29,14 +30,14 @@ func (o *outside) startTorNetwork(t *testing.T) torStarter {
 	n := &tornet.Network{Nodes: "ServerDNSResolvConfFile " + o.resolvConf + "\nServerDNSDetectHijacking 0\nIPv6Exit 1\n"}
 	dir := t.TempDir()
 	t.Cleanup(n.Stop)
-	if _, err := within(o.namespace, func() (any, error) { return nil, n.Start(dir, findPort) }); err != nil {
+	if _, err := within(o.namespace, func() (any, error) { return nil, n.Start(dir, porttest.Reserve) }); err != nil {
 		t.Fatal(err)
 	}
 	n.Await(t)
 	return func(t testing.TB, socket string) (socks, onion string) {
 		t.Helper()
 		dir := t.TempDir()
-		socks, service := "127.0.0.1:"+freePort(t), filepath.Join(dir, "service")
+		socks, service := "127.0.0.1:"+porttest.Reserved(t), filepath.Join(dir, "service")
 		torrc := n.Torrc + strings.Join([]string{
 			"SocksPort " + socks, "DataDirectory " + filepath.Join(dir, "data"),
 			"HiddenServiceDir " + service, "HiddenServicePort 80 unix:" + socket, "HiddenServiceExportCircuitID haproxy\n",

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/tests/e2e/internal/tornet"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 func TestOnionServicesReachARelay(t *testing.T) {
@@ -45,7 +46,7 @@ func TestOnionServicesReachARelay(t *testing.T) {
 // Only the folders and the SOCKS port differ from those in the containers.
 func TestTheTorOfTheComposeFileServesTheRelay(t *testing.T) {
 	t.Parallel()
-	dir, socks := t.TempDir(), "127.0.0.1:"+freePort(t)
+	dir, socks := t.TempDir(), "127.0.0.1:"+porttest.Reserved(t)
 	file := func(name string) string {
 		text, err := os.ReadFile("../../../../packaging/docker/tor/" + name)
 		if err != nil {

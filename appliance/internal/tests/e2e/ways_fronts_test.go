@@ -17,6 +17,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 // longWays returns Traefik, and stand-ins for the tunnels. All have the settings of docs/proxy.md.
@@ -94,7 +96,7 @@ func (e *entrance) behindTunnel(t testing.TB, service tunnel) {
 // resolver, and uses its default certificate.
 func (e *entrance) behindTraefik(t testing.TB) {
 	e.set(settings(examples(t, "proxy.md", "Set up the relay"))...)
-	port, dir, certificate := freePort(t), filepath.Dir(e.socket), e.ca.issue(t, e.host)
+	port, dir, certificate := porttest.Reserved(t), filepath.Dir(e.socket), e.ca.issue(t, e.host)
 	args := []string{"--entrypoints.websecure.address=:" + port, "--providers.docker.exposedByDefault=false", "--global.checkNewVersion=false",
 		"--providers.docker.endpoint=unix://" + dir + "/docker.sock", "--providers.file.filename=" + dir + "/tls.yaml"}
 	labels := map[string]string{}

@@ -17,6 +17,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/internal/tests/proxytest"
 )
 
@@ -37,7 +38,7 @@ func otherWays() []way {
 			})
 		}},
 		{name: "a gateway of Archon", hidesClient: true, chunksGet: http.StatusBadGateway, open: func(t testing.TB, e *entrance) {
-			port := freePort(t)
+			port := porttest.Reserved(t)
 			e.startFront(t, exec.Command(program(t, "node"), "gateway.mjs", port, "http://127.0.0.1:"+e.port))
 			e.origin = "http://" + net.JoinHostPort(e.host, port)
 		}},
@@ -100,7 +101,7 @@ func twoMachines(t testing.TB) site {
 // configuration for the file proxy.conf of dir.
 func (e *entrance) behindWebServer(t testing.TB, server func(port, dir string, p pair) (*exec.Cmd, string)) {
 	e.set(settings(examples(t, "proxy.md", "Set up the relay"))...)
-	port, dir := freePort(t), t.TempDir()
+	port, dir := porttest.Reserved(t), t.TempDir()
 	cmd, text := server(port, dir, e.ca.issue(t, e.host))
 	if err := os.WriteFile(filepath.Join(dir, "proxy.conf"), []byte(strings.ReplaceAll(text, ":4236", ":"+e.port)), 0o600); err != nil {
 		t.Fatal(err)

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 // homeWithProgram returns a home computer that passes its deliveries to a program. It has the
@@ -66,7 +68,7 @@ func TestWebhookIsTriedAgainWhenTheProgramWantsIt(t *testing.T) {
 // One program is down and another hangs. Neither delays the hooks of a third.
 func TestWebhooksForOtherProgramsGoOn(t *testing.T) {
 	t.Parallel()
-	down := "127.0.0.1:" + freePort(t)
+	down := "127.0.0.1:" + porttest.Reserved(t)
 	hanging, err := net.Listen("tcp", "127.0.0.1:0") // it accepts connections, and never answers
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 // nodeRED is a Node-RED of the version in node-red/package.json.
@@ -25,7 +27,7 @@ func newNodeRED(t testing.TB, flow string) *nodeRED {
 	if err := installNodeRED(); err != nil {
 		t.Fatal(err)
 	}
-	folder, port, node := t.TempDir(), freePort(t), program(t, "node")
+	folder, port, node := t.TempDir(), porttest.Reserved(t), program(t, "node")
 	if err := os.WriteFile(filepath.Join(folder, "flows.json"), []byte(flow), 0o600); err != nil {
 		t.Fatal(err)
 	}

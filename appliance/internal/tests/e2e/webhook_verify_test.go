@@ -15,6 +15,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 // verifiedHome is a home computer whose program is verifiers.mjs.
@@ -27,7 +29,7 @@ type verifiedHome struct {
 func newVerifiedHome(t testing.TB) verifiedHome {
 	t.Helper()
 	installClients(t)
-	port, node := freePort(t), program(t, "node")
+	port, node := porttest.Reserved(t), program(t, "node")
 	verifiers := &process{command: func() *exec.Cmd {
 		cmd := exec.Command(node, "verifiers.mjs")
 		cmd.Env = append(os.Environ(), "PORT="+port)

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 )
 
 func yunohostFile(t *testing.T, name string, replace ...string) string {
@@ -42,7 +44,7 @@ func TestYunoHostNginxPassesOpenPayloadAndWebhooks(t *testing.T) {
 	ann, hook := withCacheAt(t, h.relay), h.addHook(t, "door")
 	h.start(t, hook)
 
-	port, dir := freePort(t), t.TempDir()
+	port, dir := porttest.Reserved(t), t.TempDir()
 	command, text := nginx(t, port, dir, "", yunohostFile(t, "conf/nginx.conf", "http://127.0.0.1:__PORT__", h.relay.URL))
 	putFile(t, filepath.Join(dir, "proxy.conf"), text)
 	front := frontOf(t, command, port)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strconv"
+	"sync"
 	"syscall"
 	"testing"
 )
@@ -11,15 +12,23 @@ import (
 // Linux never picks a port of this range by itself, for a listener or for a connection.
 const firstReserved, lastReserved = 15000, 31999
 
+// returned has the ports that Reserve has returned. The lock of a port covers only one network namespace, and a test
+// may use several.
+var returned sync.Map
+
 // Reserve returns a free port for a program that a test starts and stops. No other test in this network namespace gets
 // the port until this process ends, even while the program is down.
 func Reserve() (string, error) {
 	var err error
 	for range maxAttempts {
 		port := firstReserved + rand.IntN(lastReserved-firstReserved+1)
-		if err = reserve(port); err == nil {
+		if err = reserve(port); err != nil {
+			continue
+		}
+		if _, used := returned.LoadOrStore(port, true); !used {
 			return strconv.Itoa(port), nil
 		}
+		err = syscall.EADDRINUSE
 	}
 	return "", fmt.Errorf("reserving a port: %w", err)
 }
