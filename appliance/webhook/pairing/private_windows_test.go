@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdmail/holdmail/appliance/internal/hooks/keyfile"
-
 	"golang.org/x/sys/windows"
+
+	"github.com/holdmail/holdmail/appliance/internal/hooks/keyfile"
 )
 
 func TestABoundKeyStaysPrivate(t *testing.T) {
