@@ -75,6 +75,21 @@ func (f *formRelay) lose() {
 	})
 }
 
+func (f *formRelay) receipt() (receipt string) {
+	f.change(func() {
+		if !f.isOld {
+			receipt = fmt.Sprint(f.losses)
+		}
+	})
+	return receipt
+}
+
+// refusesReceipt reports whether a request has a receipt from before the last loss.
+func (f *formRelay) refusesReceipt(r *http.Request) bool {
+	given := r.Header.Get("Holdmail-Receipt")
+	return given != "" && given != f.receipt()
+}
+
 func (f *formRelay) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	envelope, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -103,16 +118,10 @@ func (f *formRelay) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if standIn != nil {
 		a = standIn(q)
 	}
-	var receipt string
-	f.change(func() {
-		if !f.isOld {
-			receipt = fmt.Sprint(f.losses)
-		}
-	})
-	if given := r.Header.Get("Holdmail-Receipt"); a.status <= 0 && given != "" && given != receipt {
+	if a.status <= 0 && f.refusesReceipt(r) {
 		a = answer{status: cmp.Or(-a.status, http.StatusPreconditionFailed), body: `{"error":"parts are lost"}`}
 	} else if a.status == 0 && q.kind == 'p' {
-		w.Header().Set("Holdmail-Receipt", receipt)
+		w.Header().Set("Holdmail-Receipt", f.receipt())
 	}
 	if a.status <= 0 && len(envelope) > 0 {
 		f.store(q, opened)

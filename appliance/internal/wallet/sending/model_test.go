@@ -31,7 +31,7 @@ func TestTheOutboxKeepsItsPromisesForParts(t *testing.T) {
 	wallettest.Printed(t, func() error {
 		rapid.Check(t, func(rt *rapid.T) {
 			u.Mail = t.TempDir()
-			h := &history{t: t, rt: rt, uploading: u, draft: album("hi", partsPerSave+2), hasLost: map[string]bool{}}
+			h := &history{t: t, rt: rt, uploading: u, draft: album("hi", partsPerSave+2)}
 			h.forgetParts()
 			steps := map[string]func(){"send": h.sendIt, "retry": h.retry, "cancel": h.cancel, "damage": h.damage, "day": h.waitADay, "week": h.waitAWeek, "lose": h.lose, "revive": h.revive}
 			h.sendIt()
@@ -53,7 +53,6 @@ type history struct {
 
 	mu        sync.Mutex                            // guards confirmed during a command
 	confirmed map[string]map[[sha256.Size]byte]bool // the parts that the sender knows each relay to have
-	hasLost   map[string]bool                       // the relays that refuse the sender's receipt
 	letter    *[sha256.Size]byte                    // the envelope that has arrived, until the message ends
 	isDamaged bool                                  // the letter may lose its content
 	isHarmed  bool                                  // the open letter may be given up
@@ -114,7 +113,6 @@ func (h *history) run(troubles []trouble, run func(context.Context) error) (isKi
 				if posts == troubles[i].After+1 {
 					f.lose()
 					clear(h.confirmed[f.url])
-					h.hasLost[f.url] = true
 				}
 			case what == "kill" && atKill == "":
 				atKill = h.t.TempDir()
@@ -133,10 +131,7 @@ func (h *history) run(troubles []trouble, run func(context.Context) error) (isKi
 			default:
 				return map[string]answer{"down": relayOff, "kill": relayOff, "page": errorPage, "full": mailboxFull, "unconfirmed": {status: -relayOff.status}}[what]
 			}
-			if q.kind == 'p' && q.Header.Get("Holdmail-Receipt") == "" {
-				h.hasLost[f.url] = false
-			}
-			if q.kind == 'p' && !h.hasLost[f.url] {
+			if q.kind == 'p' && !f.refusesReceipt(q.Request) {
 				h.confirmed[f.url][q.digest] = true
 			}
 			return answer{}
@@ -255,7 +250,6 @@ func (h *history) lose() {
 	h.forgetConfirmations()
 	for _, f := range h.relays {
 		f.lose()
-		h.hasLost[f.url] = true
 	}
 }
 
