@@ -21,6 +21,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
+	"github.com/holdmail/holdmail/appliance/internal/tests/testenv"
 )
 
 // TestMain also runs as the holdmail of the scripts. Its machine is the folder that TEST_MACHINE names. Without that
@@ -31,7 +32,15 @@ func TestMain(m *testing.M) {
 		log.Fatal(err)
 	}
 	installed.Root = cmp.Or(os.Getenv("TEST_MACHINE"), program+"-machine")
-	testscript.Main(m, map[string]func(){"holdmail": func() { Main("", "") }})
+	testscript.Main(suite{m}, map[string]func(){"holdmail": func() { Main("", "") }})
+}
+
+// suite runs the tests without the caller's settings. The holdmail of a script keeps those that the script gives it.
+type suite struct{ *testing.M }
+
+func (s suite) Run() int {
+	testenv.Clear()
+	return s.M.Run()
 }
 
 // These scripts need only Go and the base system.

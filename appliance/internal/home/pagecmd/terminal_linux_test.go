@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/appliance/internal/home/deliverylog"
+	"github.com/holdmail/holdmail/appliance/internal/tests/testenv"
 )
 
 // stateVariable makes the binary of the tests run the page for a state folder.
@@ -26,7 +27,7 @@ const stateVariable = "PAGE_TEST_STATE"
 func TestMain(m *testing.M) {
 	state := os.Getenv(stateVariable)
 	if state == "" {
-		m.Run()
+		testenv.Main(m)
 		return
 	}
 	if err := (Page{deliverylog.Flags{Key: filepath.Join(state, "relay.json"), State: state}}).Run(context.Background()); err != nil {

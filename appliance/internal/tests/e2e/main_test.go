@@ -40,9 +40,12 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/testenv"
 )
 
 func TestMain(m *testing.M) {
+	testenv.Clear()
 	os.Exit(buildAndRun(m))
 }
 

@@ -124,7 +124,10 @@ func checkImport(from, imported string) error {
 		return nil
 	}
 	if isIn(imported, forTests) {
-		return errors.New("only tests import it")
+		if isHelper := strings.HasSuffix(from, "test"); isHelper {
+			return nil
+		}
+		return errors.New("only tests and their helpers import it")
 	}
 	if !matches("net/...", imported) {
 		if err := checkRooms(from, imported); err != nil {

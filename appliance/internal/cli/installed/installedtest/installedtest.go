@@ -8,10 +8,12 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/testenv"
 )
 
-// Main runs the tests of a package with an empty folder as installed.Root, and with HOME in that folder. Call it from
-// TestMain.
+// Main runs the tests of a package with an empty folder as installed.Root, with HOME in that folder, and without the
+// caller's settings. Call it from TestMain.
 func Main(m *testing.M) {
 	root, err := os.MkdirTemp("", "holdmail-root-")
 	if err != nil {
@@ -20,10 +22,10 @@ func Main(m *testing.M) {
 	defer os.RemoveAll(root)
 	setRoot(root)
 	SetHome(func(name, value string) { os.Setenv(name, value) }, filepath.Join(root, "home"))
-	for _, name := range []string{"XDG_CONFIG_HOME", "XDG_STATE_HOME", "RUNTIME_DIRECTORY", "STATE_DIRECTORY", "HOLDMAIL_ENV_FILE", "HOLDMAIL_DATA", "HOLDMAIL_CONTROL"} {
+	for _, name := range []string{"XDG_CONFIG_HOME", "XDG_STATE_HOME", "RUNTIME_DIRECTORY", "STATE_DIRECTORY"} {
 		os.Unsetenv(name)
 	}
-	m.Run()
+	testenv.Main(m)
 }
 
 // SetHome makes a folder the user's home on each system, with setenv such as testing.T.Setenv.

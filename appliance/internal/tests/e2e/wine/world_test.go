@@ -26,6 +26,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/tests/e2e/internal/poll"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/internal/tests/proxytest"
+	"github.com/holdmail/holdmail/appliance/internal/tests/testenv"
 )
 
 const (
@@ -47,7 +48,7 @@ func TestMain(m *testing.M) {
 	linuxProgram = filepath.Join(folder, "holdmail")
 	build("linux", linuxProgram, "-ldflags", "-X github.com/holdmail/holdmail/appliance/internal/cli/installed.Root="+folder)
 	build("windows", onDriveC(windowsProgram))
-	m.Run()
+	testenv.Main(m)
 }
 
 func build(system, program string, flags ...string) {

@@ -1,0 +1,11 @@
+//go:build !linux
+
+package pagecmd
+
+import (
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/testenv"
+)
+
+func TestMain(m *testing.M) { testenv.Main(m) }

@@ -1,0 +1,9 @@
+package wallet
+
+import (
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/testenv"
+)
+
+func TestMain(m *testing.M) { testenv.Main(m) }
