@@ -8,7 +8,8 @@
 // environment variable, the flag, the help text and docs/settings.md follow from the row, and
 // so does whether the value is resolved as a path or hidden as a secret.
 // The package does not know what a setting is used for. Only the assembly and the commands
-// import it, and pass to every other package the options that it needs.
+// import it, and pass to every other package the options that it needs. The room also has the packages below
+// appliance/internal/settings.
 //
 // The room config may import: pull, hooks, network, status, storage, did, base, ratelimit.
 package config

@@ -1,4 +1,4 @@
-// Package lan connects to programs on the network of a home computer.
+// Package lan connects to programs on the network of a home computer, and tells which hosts are on that network.
 //
 // It finds names that end in .local, which the resolver of a static Go program cannot. It prefers private IPv4
 // addresses, because a program may take a neighbour's global IPv6 address for a stranger's address: Home Assistant

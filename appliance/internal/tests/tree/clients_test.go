@@ -65,7 +65,7 @@ func TestClientsAskForAKindOfErrorAndNotForItsNumber(t *testing.T) {
 			t.Fatal(err)
 		}
 		if found := number.Find(text); found != nil {
-			t.Errorf("%s names %s: use durable.IsFull, or outgoing.IsRefused, IsReset or IsOffline", f.name, found)
+			t.Errorf("%s names %s: use durable.IsFull, or neterr.IsRefused, IsReset or IsOffline", f.name, found)
 		}
 	}
 }
