@@ -115,16 +115,16 @@ func TestRefusalsLeaveTheFiguresAfterAnHour(t *testing.T) {
 		time.Sleep(30 * time.Minute)
 		r.Count(401, "bad signature")
 		r.Count(401, "bad signature")
-		want(status.Refusal{401, "bad signature", 2}, status.Refusal{429, "mailbox full", 1})
+		want(status.Refusal{Status: 401, Reason: "bad signature", Count: 2}, status.Refusal{Status: 429, Reason: "mailbox full", Count: 1})
 		time.Sleep(29 * time.Minute)
 		r.Count(429, "mailbox full")
-		want(status.Refusal{401, "bad signature", 2}, status.Refusal{429, "mailbox full", 2})
+		want(status.Refusal{Status: 401, Reason: "bad signature", Count: 2}, status.Refusal{Status: 429, Reason: "mailbox full", Count: 2})
 		time.Sleep(time.Minute)
-		want(status.Refusal{401, "bad signature", 2}, status.Refusal{429, "mailbox full", 1})
+		want(status.Refusal{Status: 401, Reason: "bad signature", Count: 2}, status.Refusal{Status: 429, Reason: "mailbox full", Count: 1})
 		time.Sleep(3 * time.Hour)
 		want()
 		r.Count(429, "mailbox full")
-		want(status.Refusal{429, "mailbox full", 1})
+		want(status.Refusal{Status: 429, Reason: "mailbox full", Count: 1})
 	})
 }
 
@@ -134,13 +134,13 @@ func TestTooManyReasonsAreCountedTogether(t *testing.T) {
 		for i := range 10 * maxReasons {
 			r.Count(400, fmt.Sprint("reason ", i))
 		}
-		if got := r.LastHour(); len(got) != maxReasons+1 || got[0] != (status.Refusal{0, others.text, 9 * maxReasons}) {
+		if got := r.LastHour(); len(got) != maxReasons+1 || got[0] != (status.Refusal{Status: 0, Reason: others.text, Count: 9 * maxReasons}) {
 			t.Errorf("%d reasons, of which the first is %v", len(got), got[0])
 		}
 		// Reasons of the past make space for others.
 		time.Sleep(time.Hour)
 		r.Count(503, "the disk is full")
-		if got := r.LastHour(); !reflect.DeepEqual(got, []status.Refusal{{503, "the disk is full", 1}}) {
+		if got := r.LastHour(); !reflect.DeepEqual(got, []status.Refusal{{Status: 503, Reason: "the disk is full", Count: 1}}) {
 			t.Errorf("an hour later: %v", got)
 		}
 	})

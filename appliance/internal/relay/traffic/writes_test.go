@@ -23,7 +23,7 @@ func TestWritesBeginAgainAtMidnight(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		go w.Run(ctx)
 		defer cancel()
-		if got := w.Today(); *got != (status.Written{100, started}) {
+		if got := w.Today(); *got != (status.Written{Bytes: 100, Since: started}) {
 			t.Errorf("Today = %+v, want 100 bytes since %v", got, started)
 		}
 		tomorrow := midnight(started).AddDate(0, 0, 1)
@@ -35,7 +35,7 @@ func TestWritesBeginAgainAtMidnight(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
 		written.Store(170) // nobody has asked since midnight
-		if got := w.Today(); *got != (status.Written{20, tomorrow}) {
+		if got := w.Today(); *got != (status.Written{Bytes: 20, Since: tomorrow}) {
 			t.Errorf("Today = %+v after midnight, want 20 bytes since %v", got, tomorrow)
 		}
 	})
