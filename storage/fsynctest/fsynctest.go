@@ -32,7 +32,8 @@ type Case struct {
 	Want []string
 }
 
-const childVariable = "HOLDMAIL_TEST_WATCH_SYNCS"
+// childVariable marks the process with the filter. It must not look like a setting, which a TestMain may remove.
+const childVariable = "TEST_WATCH_SYNCS"
 
 // Check checks that each operation makes its syncs, and returns an error if any one of them fails. It must be all that a
 // top-level test does: a filter cannot be removed, so Check runs the test again in a process of its own.

@@ -1,4 +1,3 @@
-//
 // The room wallet is the side of a mailbox's owner: identity, send, read, inbox and policy. Its commands are in the packages
 // below whose names end in cmd.
 // The room wallet may import: cli, config, client, network, status, outgoing, policy, storage, did, base.
