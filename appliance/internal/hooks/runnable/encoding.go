@@ -72,7 +72,7 @@ func misreading(path string, text []byte, command string) *Misreading {
 		return nil
 	case wideEncoding(text) != "":
 		return certain(saveAsUTF8, "%s is saved as %s, which its interpreter cannot read", path, wideEncoding(text))
-	case hasZero(text):
+	case hasZeroInText(text):
 		return notText(path, text, "its interpreter", saveAsUTF8)
 	case extension == ".sh" && bytes.HasPrefix(text, []byte(utf8Mark)):
 		return certain(saveAsUTF8, "%s is saved as UTF-8 with a byte order mark, which a shell takes for a part of the first command", path)
@@ -88,7 +88,7 @@ func misreadByCmd(path string, text []byte, takesUTF8 bool) *Misreading {
 		return certain(saveAsBatch, "%s is saved as %s, which cmd cannot read", path, wide)
 	case hasMark(text) && !idleFirstLine().Match(text):
 		return certain(saveAsBatch, marked, path)
-	case hasZero(text):
+	case hasZeroInText(text):
 		return notText(path, text, "cmd", saveAsBatch)
 	case hasMark(text):
 		return doubtful(saveAsBatch, marked, path)
@@ -120,7 +120,7 @@ func misreadByPowerShell(path string, text []byte, takesUTF8 bool) *Misreading {
 	switch wide := wideEncoding(text); {
 	case wide == "UTF-16" && len(text) < maxScriptBytes && !decodes(text):
 		return certain("type its last lines again, and "+saveWithMark, "%s begins in UTF-16 and continues in another encoding, which PowerShell cannot read", path)
-	case wide == "" && hasZero(text):
+	case wide == "" && hasZeroInText(text):
 		return notText(path, text, "PowerShell", saveWithMark)
 	case !hasMark(text) && isBeyondASCII(text) && !takesUTF8:
 		return doubtful(saveWithMark, "%s is saved as UTF-8 without a byte order mark, so Windows PowerShell misreads each character beyond ASCII", path)
@@ -166,6 +166,18 @@ func wideEncoding(text []byte) string {
 }
 
 func hasZero(text []byte) bool { return bytes.IndexByte(text, 0) >= 0 }
+
+var spacedLetters = lazy.Regexp(`^([\t-~]\x00){3}`)
+
+// hasZeroInText reports whether the first zero byte of a script is next to its first character, or between letters, as in
+// the lines that Windows PowerShell appends for >>. Any other belongs to data, such as the archive of an installer.
+func hasZeroInText(text []byte) bool {
+	zero := bytes.IndexByte(text, 0)
+	if zero < 2 {
+		return zero >= 0
+	}
+	return spacedLetters().Match(text[zero-1:])
+}
 
 // isBeyondASCII reports whether a text is UTF-8, and has a character that takes several bytes.
 func isBeyondASCII(text []byte) bool { return utf8.Valid(text) && utf8.RuneCount(text) < len(text) }
