@@ -83,7 +83,7 @@ func (s *server) findings(ctx context.Context) (found []doctor.Finding) {
 		if named := namedEvent().FindStringSubmatch(f.Text); named != nil {
 			if e, d, m, err := s.openNumber(context.WithoutCancel(ctx), named[1]); err == nil {
 				m = m.withCredentials(withShortHead(d.Request), s.targetsOf(e))
-				found[i].Text, found[i].Do = m.hideFrom(minSecret, f.Text), m.hideFrom(minSecret, f.Do)
+				found[i].Text, found[i].Do, found[i].Hint = m.hideFrom(minSecret, f.Text), m.hideFrom(minSecret, f.Do), m.hideFrom(minSecret, f.Hint)
 			}
 		}
 	}

@@ -26,6 +26,19 @@ func TestThePageHasTheFindingsOfDoctorWithoutSecrets(t *testing.T) {
 	}
 }
 
+func TestAHintOnThePageHasNoCredentialOfItsEvent(t *testing.T) {
+	c := newComputer(t)
+	c.save(sent{
+		hook: "shop", below: "/login/swordfish", headers: [][2]string{{"X-Token", "swordfish"}},
+		target: journal.Target{State: journal.Refused, Error: "the path is not allowed"},
+	})
+	v := c.visit()
+	await(t, "the checks", func() bool { return !v.state("hook=site").Checked.IsZero() })
+	if got := fmt.Sprint(v.state("hook=site").Findings); !strings.Contains(got, "if senders may call /login/") || strings.Contains(got, "swordfish") {
+		t.Errorf("the findings are %s; want the refused path, without the token", got)
+	}
+}
+
 func TestTheChecksRunOnceAMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		runs := 0
