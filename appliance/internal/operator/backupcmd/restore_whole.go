@@ -59,6 +59,9 @@ func (r Restore) restoreWhole(ctx context.Context, from source) (err error) {
 		}
 	}()
 	if err := s.verify(ctx); err != nil {
+		if settings, ok := errors.AsType[*recovery.SettingsNotText](err); ok {
+			return fmt.Errorf("%s: %w", from.path, r.askToConvert(settings))
+		}
 		return fmt.Errorf("%s: %w; nothing was changed%s", from.path, cli.Interrupted(ctx, err), from.advice(err))
 	}
 	s.Surviving = s.Surviving && !r.ReplaceMail
@@ -69,6 +72,17 @@ func (r Restore) restoreWhole(ctx context.Context, from source) (err error) {
 	}
 	defer func() { printList("Not back:", s.NotBack) }()
 	return s.apply(ctx)
+}
+
+// askToConvert gives the owner a copy of settings that are not text, and returns an error that says what to do with it.
+func (r Restore) askToConvert(settings *recovery.SettingsNotText) error {
+	if r.DryRun {
+		return fmt.Errorf("%w. Without --dry-run, this command writes a copy of them for you to convert", settings)
+	}
+	if err := settings.SetAside(); err != nil {
+		return errors.Join(settings, cli.AsRoot(err))
+	}
+	return fmt.Errorf("%w. Nothing is restored yet. Convert their copy %s in place, and repeat this command", settings, settings.Copy)
 }
 
 // verify reads all of the backup and of the database in it, and makes the plan.

@@ -442,3 +442,26 @@ func TestARestoreOfAFolderNamesTheNewerBackupThatItPassesOver(t *testing.T) {
 	})
 	wallettest.WantSaid(t, said, "holdmail-0002.db is newer")
 }
+
+func TestABackupWhoseSettingsAreNotTextIsRestoredOnceTheyAreConverted(t *testing.T) {
+	r := newStoppedRelay(t)
+	var backup bytes.Buffer
+	must(t, wholebackup.Write(&backup, wholebackup.Manifest{}, settingsOf("T\x00Z\x00=\x00a\x00"), bytes.NewReader(r.content()), nil))
+	restore := Restore{File: filepath.Join(t.TempDir(), "whole.tar"), DryRun: true, ServiceSettings: r.settings}
+	must(t, errors.Join(os.WriteFile(restore.File, backup.Bytes(), 0o600), os.Remove(r.database)))
+	folder := filepath.Join(filepath.Dir(r.settings.EnvFile), "not-restored")
+	wallettest.WantError(t, restore.Run(t.Context()), "Without --dry-run")
+	if _, err := os.Stat(folder); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("after a dry run, %s: %v; want no folder", folder, err)
+	}
+	restore.DryRun = false
+	refusal := restore.Run(t.Context())
+	copies, err := filepath.Glob(filepath.Join(folder, "*"))
+	if len(copies) != 1 || err != nil {
+		t.Fatalf("the copies are %q, %v after %v; want one", copies, err, refusal)
+	}
+	wallettest.WantError(t, refusal, copies[0])
+	must(t, os.WriteFile(copies[0], []byte("TZ=a"), 0o600))
+	must(t, restore.Run(t.Context()))
+	r.wantMessages(1)
+}

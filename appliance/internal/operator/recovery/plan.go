@@ -42,7 +42,14 @@ type planner struct {
 }
 
 // Plan decides where the content of a backup goes. It changes nothing.
-func (r Relay) Plan(backup Content) (Plan, error) { return r.plan(backup, (*planner).dataFolder) }
+// The error is a *SettingsNotText if the owner must convert the settings first.
+func (r Relay) Plan(backup Content) (Plan, error) {
+	backup, err := r.withTextSettings(backup)
+	if err != nil {
+		return Plan{}, err
+	}
+	return r.plan(backup, (*planner).dataFolder)
+}
 
 func (r Relay) plan(backup Content, chooseFolder func(*planner)) (Plan, error) {
 	text, ok := backup.Files[settingsEntry]
