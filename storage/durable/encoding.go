@@ -27,7 +27,7 @@ func DecodeText(saved []byte) (string, error) {
 	text := strings.NewReplacer("\r\r\n", "\n", "\r\n", "\n", "\r", "\n").Replace(string(decoded))
 	// Files that were joined have a mark at the start of each part.
 	text = strings.ReplaceAll(strings.TrimLeft(text, byteOrderMark), "\n"+byteOrderMark, "\n")
-	if err := checkText(saved, text); err != nil {
+	if err := checkText(saved, string(decoded), text); err != nil {
 		return "", err
 	}
 	return text, nil
@@ -35,13 +35,18 @@ func DecodeText(saved []byte) (string, error) {
 
 // checkText returns an error if the result of decoding is not text, or lacks a part of the file. The decoder of UTF-16
 // never fails: it replaces what is invalid, and turns a line that echo has appended into other characters.
-func checkText(saved []byte, text string) error {
+func checkText(saved []byte, decoded, text string) error {
 	if before, _, found := strings.Cut(text, "\x00"); found {
 		return fmt.Errorf("line %d has a zero byte, so the file is not text: save it as UTF-8", strings.Count(before, "\n")+1)
 	}
-	before, _, replaced := strings.Cut(text, "\ufffd")
+	if !isUTF16(saved) {
+		return nil
+	}
+	before, _, _ := strings.Cut(text, "\ufffd")
+	again, err := encodeLike(string(saved), decoded)
+	replaced := err != nil || again != string(saved) // the file itself may have the replacement character
 	lostLineEnd := bytes.HasSuffix(saved, []byte("\n")) && !strings.HasSuffix(text, "\n")
-	if isUTF16(saved) && (replaced || lostLineEnd) {
+	if replaced || lostLineEnd {
 		return fmt.Errorf("line %d is not in UTF-16, unlike the start of the file: type it again, and save the file as UTF-8", strings.Count(before, "\n")+1)
 	}
 	return nil
@@ -52,6 +57,11 @@ func EncodeLike(saved, text string) (string, error) {
 	if strings.Contains(strings.ReplaceAll(saved, "\x00", ""), "\r\n") {
 		text = strings.ReplaceAll(text, "\n", "\r\n")
 	}
+	return encodeLike(saved, text)
+}
+
+// encodeLike is like EncodeLike, but changes no line end.
+func encodeLike(saved, text string) (string, error) {
 	switch {
 	case strings.HasPrefix(saved, littleEndianMark):
 		return unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(text)

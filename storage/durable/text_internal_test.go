@@ -19,7 +19,7 @@ func inUTF16(order binary.AppendByteOrder, text string) string {
 }
 
 func TestDecodeTextReadsAllWaysToSave(t *testing.T) {
-	for _, want := range []string{"a", "one\n\n# zwölf 🙂 漢字\nlast", "one\ntwo\n", "# 漢字漢字\n", "上\n😊\n", strings.Repeat("漢🙂\n", 5000)} {
+	for _, want := range []string{"a", "one\n\n# zwölf 🙂 漢字\nlast", "one\ntwo\n", "# 漢字漢字\n", "# M\ufffdller\n", "上\n😊\n", strings.Repeat("漢🙂\n", 5000)} {
 		for _, end := range []string{"\n", "\r\n", "\r", "\r\r\n"} {
 			for _, mark := range []string{"", byteOrderMark, byteOrderMark + byteOrderMark} {
 				text := mark + strings.ReplaceAll(want, "\n", end)
