@@ -60,7 +60,7 @@ func (f RelayFlags) Client() (*client.Client, error) {
 		return nil, errors.New("a SOCKS proxy is an address and a port, such as 127.0.0.1:9050")
 	}
 	settings, _ := installed.OutboundSettings()
-	d := outgoing.Dialer{Rule: RuleFor(f.Socks, f.OnlyOnion, settings), Proxy: http.ProxyFromEnvironment}
+	d := outgoing.Dialer{Rule: RuleFor(f.Socks, f.OnlyOnion, settings, Warn), Proxy: http.ProxyFromEnvironment}
 	d.Always = f.Socks != ""
 	if IsOnion(address) && !d.OnlyTor && hasProxy(address) && !d.HasTor(context.Background(), HostOf(address)) {
 		return client.New(address) // an HTTP proxy, such as Privoxy, may lead to a Tor elsewhere
@@ -74,21 +74,23 @@ const torIdleTimeout = 2 * time.Minute
 // ErrNoTor means that a call was to go through Tor, and Tor's SOCKS port is closed.
 var ErrNoTor = errors.New("needs Tor")
 
-// warnOfHideIP warns of a mistyped value, with which the rule stays on.
-var warnOfHideIP = sync.OnceFunc(func() {
-	if err := config.CheckEntered("HOLDMAIL_HIDE_IP", os.Getenv("HOLDMAIL_HIDE_IP")); err != nil {
-		Warn("%v", err)
-	}
-})
+// checkedHideIP has the values of HOLDMAIL_HIDE_IP that RuleFor has checked.
+var checkedHideIP sync.Map
 
 // RuleFor returns the rule for the calls of a command. socks is the value of --socks, and onlyOnion says that the calls
-// are those of an identity whose only outside address is an onion. Under torsocks, the settings have no say.
-func RuleFor(socks string, onlyOnion bool, settings config.Config) outgoing.Rule {
+// are those of an identity whose only outside address is an onion. Under torsocks, the settings have no say. It calls
+// warn once for a mistyped HOLDMAIL_HIDE_IP, with which the rule stays on.
+func RuleFor(socks string, onlyOnion bool, settings config.Config, warn func(format string, args ...any)) outgoing.Rule {
 	if proxy, under, _ := torsocks.Address(); under { // without a proxy, each call fails
 		return TorsocksRule(cmp.Or(socks, proxy))
 	}
 	if onlyOnion {
-		warnOfHideIP()
+		value := os.Getenv("HOLDMAIL_HIDE_IP")
+		if _, checked := checkedHideIP.LoadOrStore(value, true); !checked {
+			if err := config.CheckEntered("HOLDMAIL_HIDE_IP", value); err != nil {
+				warn("%v", err)
+			}
+		}
 	}
 	return outgoing.Rule{TorProxy: cmp.Or(socks, settings.TorProxy), FindTor: true, OnlyTor: onlyOnion && !settings.ShowIP}
 }

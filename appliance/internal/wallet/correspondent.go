@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
@@ -40,6 +41,15 @@ func (f CorrespondentFlags) Validate() error {
 		return errors.New("--gatekeeper: want an http or https URL, such as http://localhost:4224")
 	}
 	return CheckSocks(f.Socks)
+}
+
+// ParseDID is like contacts.ParseDID, and gives the warning to the front.
+func (f CorrespondentFlags) ParseDID(text string) (did.ID, error) {
+	id, warning, err := contacts.ParseDID(text)
+	if err == nil && warning != "" {
+		f.Notify.Warn("%s", warning)
+	}
+	return id, err
 }
 
 // CheckSocks returns an error unless socks is a valid value of --socks.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
-	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
@@ -38,7 +37,7 @@ func partnerOf(book contacts.Book, c contacts.Contact) partner {
 func (r Reading) findPartner(name string) (partner, error) {
 	book, err := r.ReadBook()
 	if contacts.IsDID(name) {
-		id, err := cli.ParseDID(name)
+		id, err := r.ParseDID(name)
 		c, ok := book.Of(id)
 		if !ok {
 			c.DID = id

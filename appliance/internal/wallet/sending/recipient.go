@@ -9,7 +9,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
-	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
@@ -43,7 +42,7 @@ func (w Writer) recipientIn(list contacts.List, err error, name string) (contact
 		if err != nil {
 			w.Notify.Warn("%v", err)
 		}
-		id, err := cli.ParseDID(name)
+		id, err := w.ParseDID(name)
 		if known, ok := list.Of(id); ok && err == nil && (known.DID == id || id.IsShort()) {
 			return known, nil
 		}

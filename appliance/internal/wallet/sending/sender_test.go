@@ -2,6 +2,7 @@ package sending
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -55,6 +56,32 @@ func TestWithoutTorTheLetterOfAnOnionAddressWaits(t *testing.T) {
 		if retryAll(t, s); !lookedUp() {
 			t.Errorf("anonymous = %v: the setting does not let the letter go", anonymous)
 		}
+	}
+}
+
+func TestOnlyTheFrontGetsTheWarningsOfASend(t *testing.T) {
+	turnTorOff(t)
+	watchLookups(t)
+	mistyped := rand.Text() // a process warns of each value once
+	t.Setenv("HOLDMAIL_HIDE_IP", mistyped)
+	s := newSend(t, onionEndpoint, farEndpoint)
+	var warnings []string
+	s.Notify = func(n notice.Notice) error {
+		if n.Kind == notice.Warning {
+			warnings = append(warnings, n.Text)
+		}
+		return nil
+	}
+	out, said := wallettest.Printed(t, func() error {
+		wallettest.WantTemporary(t, s.Run(t.Context()), true)
+		_, err := s.writer().Recipient("did:example:ann.")
+		return err
+	})
+	if out+said != "" {
+		t.Errorf("it has printed %q", out+said)
+	}
+	if len(warnings) != 2 || !strings.Contains(warnings[0], mistyped) || !strings.Contains(warnings[1], "full stop") {
+		t.Errorf("got the warnings %q, want one for the setting and one for the DID", warnings)
 	}
 }
 

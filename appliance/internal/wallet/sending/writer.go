@@ -188,7 +188,9 @@ func (w Writer) letterSender(ctx context.Context, to contacts.Contact) (letterSe
 	options.Labels = outbox.Labels{Tag: w.Tag, Persona: w.Persona}
 	if self != nil {
 		options.Own = wallet.RelaysOf(self)
-		options.OnlyOnion = wallet.HasOnlyOnion(self) && wallet.NetworkOf(self, w.Socks).HidesIP()
+		network := wallet.NetworkOf(self, w.Socks)
+		network.Notify = w.Notify
+		options.OnlyOnion = wallet.HasOnlyOnion(self) && network.HidesIP()
 	}
 	if w.Via != "" {
 		via, err := transport.ParseRelay(w.Via)

@@ -40,7 +40,7 @@ func (n Network) rule() outgoing.Rule {
 	if n.torsocks != "" {
 		return cli.TorsocksRule(n.torsocks)
 	}
-	return cli.RuleFor(n.socks, n.onlyOnion, n.settings)
+	return cli.RuleFor(n.socks, n.onlyOnion, n.settings, n.Notify.Warn)
 }
 
 // HidesIP reports whether all Internet traffic must use Tor.
