@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"net/http"
 	"time"
 
@@ -99,10 +98,7 @@ func readError(res *http.Response) *Error {
 
 // errorOf is readError for a body that was read already.
 func errorOf(res *http.Response, b []byte) *Error {
-	e := &Error{Status: res.StatusCode}
-	if wait := retryafter.Of(res.Header); wait < math.MaxInt32*time.Second { // a longer one means nothing
-		e.RetryAfter = wait
-	}
+	e := &Error{Status: res.StatusCode, RetryAfter: retryafter.Plausible(res.Header)}
 	answer := posting.Answer{Status: res.StatusCode, Body: b, Err: e}
 	limit := answer.Limit(res.Header)
 	e.Limit, e.LimitBytes = limit.Name, limit.Bytes

@@ -5,6 +5,7 @@ package retryafter
 
 import (
 	"errors"
+	"math"
 	"net/http"
 	"strconv"
 	"time"
@@ -15,6 +16,14 @@ import (
 func Of(h http.Header) time.Duration {
 	wait, _ := Lookup(h)
 	return wait
+}
+
+// Plausible is like Of, but returns 0 for a wait of 68 years or more, which means nothing.
+func Plausible(h http.Header) time.Duration {
+	if wait := Of(h); wait < math.MaxInt32*time.Second {
+		return wait
+	}
+	return 0
 }
 
 // Lookup is like Of, but also reports whether the header has a valid value, which may be a wait of 0.

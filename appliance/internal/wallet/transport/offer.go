@@ -132,7 +132,7 @@ func (l *Line) getOffer(ctx context.Context, to did.ID) ([]byte, error) {
 	defer res.Body.Close()
 	silence.Stop()
 	if res.StatusCode != http.StatusOK {
-		return nil, &client.Error{Status: res.StatusCode, RetryAfter: retryafter.Of(res.Header)}
+		return nil, &client.Error{Status: res.StatusCode, RetryAfter: retryafter.Plausible(res.Header)}
 	}
 	mediaType := strings.ToLower(res.Header.Get("Content-Type"))
 	isJSON := strings.HasPrefix(mediaType, "application/json")

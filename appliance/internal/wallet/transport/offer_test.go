@@ -85,7 +85,10 @@ func TestWhatAnAnswerSaysAboutTheOffer(t *testing.T) {
 }
 
 func TestARefusedQueryForAnOfferNamesTheWait(t *testing.T) {
-	for value, want := range map[string]time.Duration{"90": 90 * time.Second, "Mon, 01 Jan 2001 12:02:00 GMT": 2 * time.Minute, "soon": 0} {
+	for value, want := range map[string]time.Duration{
+		"90": 90 * time.Second, "Mon, 01 Jan 2001 12:02:00 GMT": 2 * time.Minute, "soon": 0,
+		"Thu, 01 Jan 1970 00:00:00 GMT": 0, "Fri, 31 Dec 9999 23:59:59 GMT": 0, "99999999999999999999": 0,
+	} {
 		relay := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Date", "Mon, 01 Jan 2001 12:00:00 GMT")
 			w.Header().Set("Retry-After", value)
