@@ -40,7 +40,7 @@ type Hook struct {
 
 	// On lists the event types to deliver. A trailing * matches any suffix. Empty means all types.
 	On []string
-	// If has conditions such as ref=refs/heads/main, which must all hold for the JSON of an event. See Condition.
+	// If has conditions such as ref=refs/heads/main, which must all hold for the JSON of an event.
 	If []string
 	// Match is like If, but * stands for any text in a value, and for any member or element in a field.
 	Match []string

@@ -118,7 +118,7 @@ func withSearchPath(file settings.Settings, read func() (*homedoctor.PullStatus,
 	}
 }
 
-// toCheck returns a computer as package doctor wants it, except for its settings file, its pairing, its status and its log.
+// toCheck returns a computer as package homedoctor wants it, except for its settings file, its pairing, its status and its log.
 func toCheck(f home.Flags, computer home.Computer, target string) homedoctor.Computer {
 	files := homedoctor.Files{Key: computer.KeyFile, Hooks: computer.Hooks, Status: filepath.Join(computer.State, settings.StatusName)}
 	return homedoctor.Computer{

@@ -10,7 +10,7 @@ const (
 	statusPath   = "/status"   // returns a status.Snapshot
 	settingsPath = "/settings" // returns the Settings
 	linkPath     = "/link"     // makes a Link
-	checkPath    = "/check"    // reads all mail, and returns a status.Check
+	checkPath    = "/check"    // reads all mail, and returns the Findings
 	backupPath   = "/backup"   // returns a copy of the mail; with POST, records that a backup is complete
 	didsPath     = "/dids"     // lists the DIDs of OpenPayload; with DELETE, removes one
 	tokenPath    = "/token"    // makes a token for live receive

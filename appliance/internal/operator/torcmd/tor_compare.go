@@ -31,7 +31,7 @@ const (
 	kindSocks     = "tor-socks-port"
 )
 
-// The kinds of package doctor's findings that Examine refers to.
+// The kinds of package relaydoctor's findings that Examine refers to.
 const (
 	kindShowsIP     = "shows-ip-address"
 	kindNoProxy     = "tor-unreachable"

@@ -1,7 +1,7 @@
 // Package natloop keeps mail for an earlier domain in this relay, if only a router without NAT loopback keeps the relay from
 // reaching itself by that name.
 //
-// It leaves the test of the router to package outgoing.
+// It leaves the test of the router to package natprobe.
 package natloop
 
 import (

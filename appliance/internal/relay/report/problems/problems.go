@@ -1,7 +1,7 @@
 // Package problems collects the one list of what is wrong with a running relay, which holdmail doctor, the alerts, the
 // status page and the metrics show.
 //
-// The checks are those of package doctor. This package decides when they run, answers their calls, and knows which of
+// The checks are those of package relaydoctor. This package decides when they run, answers their calls, and knows which of
 // them could not test anything. It does not know where the figures come from, nor how the list is shown.
 package problems
 
