@@ -5,10 +5,14 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"strings"
+	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/google/uuid"
 )
+
+// FolderFormat is the Format of a ZIP that stands for a folder.
+const FolderFormat = "holdmail-folder"
 
 // Attachment is a file in a message. A Filename that was opened may have any characters, such as "../".
 type Attachment struct {
@@ -16,9 +20,11 @@ type Attachment struct {
 	Filename    string
 	MediaType   string
 	Description string
-	Content     []byte   // nil if the attachment has only links, or is damaged
-	JSON        bool     // Content is JSON, and is part of the message as such instead of in base64
-	Links       []string // where the sender says that the content is
+	Format      string    // FolderFormat, another sender's word, or ""
+	Modified    time.Time // in whole seconds, and may be in the future; zero if it is missing or unreadable
+	Content     []byte    // nil if the attachment has only links, or is damaged
+	JSON        bool      // Content is JSON, and is part of the message as such instead of in base64
+	Links       []string  // where the sender says that the content is
 }
 
 // plainAttachment is an Attachment in JSON.
@@ -27,6 +33,8 @@ type plainAttachment struct {
 	Filename    loose          `json:"filename,omitzero"`
 	MediaType   loose          `json:"media_type,omitzero"`
 	Description loose          `json:"description,omitzero"`
+	Format      loose          `json:"format,omitzero"`
+	Modified    moment         `json:"lastmod_time,omitzero"`
 	Data        attachmentData `json:"data"`
 }
 
@@ -53,6 +61,7 @@ func (d *attachmentData) UnmarshalJSONFrom(in *jsontext.Decoder) error {
 func (a Attachment) plain() plainAttachment {
 	p := plainAttachment{
 		ID: loose(cmp.Or(a.ID, uuid.NewString())), Filename: loose(a.Filename), MediaType: loose(a.MediaType), Description: loose(a.Description),
+		Format: loose(a.Format), Modified: momentOf(a.Modified),
 	}
 	switch {
 	case a.JSON:
@@ -71,7 +80,10 @@ func (a Attachment) plain() plainAttachment {
 
 // attachment ignores the forms of data that are null or empty, which some senders write besides the one in use.
 func (p plainAttachment) attachment() Attachment {
-	a := Attachment{ID: string(p.ID), Filename: string(p.Filename), MediaType: string(p.MediaType), Description: string(p.Description), Links: p.Data.Links}
+	a := Attachment{
+		ID: string(p.ID), Filename: string(p.Filename), MediaType: string(p.MediaType), Description: string(p.Description),
+		Format: string(p.Format), Modified: p.Modified.time(), Links: p.Data.Links,
+	}
 	hasJSON := p.Data.JSON != nil && p.Data.JSON.Kind() != jsontext.KindNull
 	switch {
 	case p.Data.Base64 != nil && (*p.Data.Base64 != "" || !hasJSON && len(a.Links) == 0):

@@ -2,6 +2,7 @@ package didcrypt
 
 import (
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 )
@@ -57,5 +58,28 @@ func TestOnlyAStringIsAText(t *testing.T) {
 		if _, ok := (Message{Body: []byte(body)}).Text(); ok != want {
 			t.Errorf("%s has a text: %t, want %t", body, ok, want)
 		}
+	}
+}
+
+func TestAnAttachmentKeepsItsFormatAndTime(t *testing.T) {
+	want := []Attachment{
+		{ID: "1", Format: FolderFormat, Modified: noon(), Content: []byte("PK")},
+		{ID: "2", Format: FolderFormat, Modified: noon(), Links: []string{PartLink{Bytes: 1}.String()}},
+		{ID: "3", Content: []byte("a")},
+	}
+	text, err := Message{Type: "t", Attachments: want}.encode()
+	check(t, err)
+	if got := string(text); strings.Count(got, `"format":"holdmail-folder","lastmod_time":1777636800,`) != 2 || strings.Count(got, "lastmod_time") != 2 {
+		t.Errorf("got %s, want both members in the first two attachments only", got)
+	}
+	if m, err := parseMessage(text); err != nil || !reflect.DeepEqual(m.Attachments, want) {
+		t.Errorf("got %+v, %v; want %+v", m.Attachments, err, want)
+	}
+}
+
+func TestAMalformedFormatOrTimeIsIgnored(t *testing.T) {
+	m, err := parseMessage([]byte(`{"type":"t","attachments":[{"format":{},"lastmod_time":"yesterday","data":{"base64":"YQ"}}]}`))
+	if want := []Attachment{{Content: []byte("a")}}; err != nil || !reflect.DeepEqual(m.Attachments, want) {
+		t.Errorf("got %+v, %v; want %+v", m.Attachments, err, want)
 	}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // summaryVersion must rise when the fields of Opened change, or when Open gives another result for some envelope.
-const summaryVersion = 1
+const summaryVersion = 2
 
 // SealSummary encrypts the content of an envelope, without the contents of its attachments. Only the holder of the secret
 // can make or open the result, so its Proof can be trusted.
