@@ -169,29 +169,27 @@ func withoutParts(why error) error {
 
 func relayAt(route did.Route) string { return "the recipient's relay at " + terminal.Line(route.URI) }
 
-// checkRoom returns an error unless a relay takes a message of this size in parts. The form's transfer.js has the same rule.
+// checkRoom returns an error unless a relay takes a message of this size in parts.
 func checkRoom(o transport.Offer, route did.Route, bytes int64) error {
-	const leastCapacity = partBytes + 2000 // a part has the name of its file twice
-	limit := min(float64(o.UploadLimit)*9/16-2*float64(len(o.KeyID))-600, MaxWholeBytes)
+	limit := MessageLimit(o)
+	if takesParts(o) && bytes <= limit {
+		return nil
+	}
 	var why string
 	switch {
 	case o.Room == nil:
 		why = "that relay is too old for files in parts"
 	case *o.Room <= 0:
 		why = "the recipient's delivery policy limits size or lifetime, and so allows no files in parts"
-	case limit < leastCapacity:
+	case !takesParts(o):
 		why = "its envelopes are too small for files in parts; its operator can raise ARCHON_DIDCOMM_UPLOAD_LIMIT"
-	case *o.Room*0.55 >= MaxDraftBytes:
-		limit, why = MaxDraftBytes, "no relay takes more"
+	case limit == MaxDraftBytes:
+		why = "no relay takes more"
 	default:
-		limit, why = max(limit, *o.Room*0.55), "it has no more room for one sender; its operator can raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and ARCHON_DIDCOMM_MAX_TOTAL_BYTES"
-	}
-	takesParts := o.Room != nil && *o.Room > 0 && limit >= leastCapacity
-	if takesParts && float64(bytes) <= limit {
-		return nil
+		why = "it has no more room for one sender; its operator can raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and ARCHON_DIDCOMM_MAX_TOTAL_BYTES"
 	}
 	return unfit{fmt.Errorf("the message is too large for %s: it has %s, and the limit is %s, because %s",
-		relayAt(route), roundedUp(bytes), cli.FileSize(int64(max(limit, 0))), why)}
+		relayAt(route), roundedUp(bytes), cli.FileSize(limit), why)}
 }
 
 // roundedUp returns the size of a message so that it never looks smaller than a limit that it exceeds.
