@@ -42,6 +42,15 @@ func computersOf(c config.Config) (all []storage.Computer) {
 	return all
 }
 
+// SenderRoom returns how many bytes of envelopes one network may leave for an owner, who may be on the list.
+func SenderRoom(c config.Config, isListed bool) int64 {
+	s := shares(c)
+	if isListed {
+		return min(s.ListedMailbox.Bytes, s.Source.Bytes)
+	}
+	return min(s.SourceMailbox.Bytes, s.Source.Bytes)
+}
+
 // shares divides the store, so that it takes at least eight sources to fill it (docs/limits.md).
 //
 // If senders can reach the relay only through Tor, its clients have no share, because there are

@@ -18,11 +18,10 @@ func (a *Appliance) form() api.Handler {
 	if a.config.NoForm {
 		return nil
 	}
-	shares := engine.Options(a.config, a.log).Shares
 	return invitation.Form{
 		Owners:      a.owners,
 		UploadLimit: a.config.UploadLimit,
-		Room:        min(shares.ListedMailbox.Bytes, shares.Source.Bytes),
+		Room:        engine.SenderRoom(a.config, true),
 		Lifetime:    a.lifetimeFor,
 		Policies:    a.policiesOf,
 	}.Serve
@@ -30,12 +29,12 @@ func (a *Appliance) form() api.Handler {
 
 // roomOfSender returns a function for the bytes that one sender may leave in the mailbox of an owner.
 func (a *Appliance) roomOfSender() func(owner did.ID) int64 {
-	shares := engine.Options(a.config, a.log).Shares
+	listed, unlisted := engine.SenderRoom(a.config, true), engine.SenderRoom(a.config, false)
 	return func(owner did.ID) int64 {
 		if a.owners != nil && a.owners.Names(owner) {
-			return min(shares.ListedMailbox.Bytes, shares.Source.Bytes)
+			return listed
 		}
-		return min(shares.SourceMailbox.Bytes, shares.Source.Bytes)
+		return unlisted
 	}
 }
 
