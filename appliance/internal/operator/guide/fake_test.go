@@ -39,7 +39,7 @@ type fake struct {
 }
 
 func newFake(t testing.TB, settings ...string) *fake {
-	f := &fake{t: t, settings: settings, state: state{userName: "ann", hasTimer: true, freeBytes: 20 << 30}}
+	f := &fake{t: t, settings: settings, state: state{userName: "ann", hasTimer: true, freeBytes: 10 << 30}}
 	f.state.running.Addresses = []status.Address{{Kind: status.LocalNetwork, URL: "http://192.168.1.5:4236/didcomm"}}
 	return f
 }

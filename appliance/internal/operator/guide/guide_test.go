@@ -14,7 +14,7 @@ const (
 	longer = "config set HOLDMAIL_OWNER_TTL=90d"
 	room   = "config set ARCHON_DIDCOMM_MAX_TOTAL_BYTES=2048mb ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=1024mb " +
 		"ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_GLOBAL_BYTES=384mb ARCHON_DRAWBRIDGE_DIDCOMM_DEPOSIT_PER_SOURCE_BYTES=256mb"
-	roomWithTor = room + " HOLDMAIL_ONION_DEPOSIT_GLOBAL_BYTES=128mb"
+	roomWithTor = room + " HOLDMAIL_ONION_DEPOSIT_GLOBAL_BYTES=384mb"
 	larger      = "config set ARCHON_DIDCOMM_UPLOAD_LIMIT=20mb HOLDMAIL_MEMORY_BUDGET=96mb"
 	// everything answers each question of a new relay. /proc stands for another disk.
 	everything = "1|y|y||" + friend + "|||y|y|ann|/proc/backups||https://ntfy.example/secret||https://ping.example/secret"

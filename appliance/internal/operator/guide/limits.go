@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/cli"
 )
 
 const (
@@ -89,7 +91,7 @@ type row struct{ title, value string }
 
 func (s state) rows() []row {
 	rows := []row{
-		{"a friend can send in the form", fileSize(s.formBytes())},
+		{"a friend can send in the form", cli.FileSize(s.formBytes())},
 		{"one mailbox", size(s.Caps.RecipientBytes)},
 		{"all mail", size(s.Caps.TotalBytes)},
 	}
@@ -124,7 +126,7 @@ func (d *dialogue) envelope(ctx context.Context, s state) error {
 	d.heading("Larger files from other wallets")
 	d.say("The form, holdmail send and the inbox send a large file in parts. Other wallets must fit it into one envelope,")
 	d.say("and so must all mail to an address without a form.")
-	d.say("An envelope holds %s of files, and a larger one would hold %s.", fileSize(s.envelopeBytes()), fileSize(o.envelopeBytes()))
+	d.say("An envelope holds %s of files, and a larger one would hold %s.", cli.FileSize(s.envelopeBytes()), cli.FileSize(o.envelopeBytes()))
 	d.say("If a proxy is in front of the relay, it must then accept uploads of %s.", size(o.UploadLimit))
 	if yes, err := d.confirm(ctx, "Allow the larger envelope?", false); !yes {
 		return err

@@ -37,7 +37,8 @@ func TestLimitsFitTheDiskAndWhatIsSet(t *testing.T) {
 		is32Bit                bool
 		upload, mailbox, total int64 // MiB
 	}{
-		{name: "a large disk", free: 500_000, upload: 20, mailbox: 1024, total: 2048},
+		{name: "a large disk", free: 500_000, upload: 20, mailbox: 4096, total: 8192},
+		{name: "a fifth of the disk", free: 20_480, upload: 20, mailbox: 2048, total: 4096},
 		{name: "an SD card", free: 4000, upload: 20, mailbox: 384, total: 768},
 		{name: "a 32-bit board", free: 500_000, is32Bit: true, upload: 20, mailbox: 192, total: 384},
 		{name: "a small disk", free: 300, upload: 20, mailbox: 32, total: 64},
@@ -78,15 +79,15 @@ func TestTheBudgetsOfAClosedRelayFollowTheShareOfOneNetwork(t *testing.T) {
 		free                int64 // MiB
 		source, common, tor int64 // MiB
 	}{
-		{name: "a large disk", free: 500_000, source: 256, common: 384, tor: 128},
-		{name: "an SD card", free: 4000, source: 96, common: 144, tor: 128},
+		{name: "a large disk", free: 500_000, source: 1024, common: 1536, tor: 1536},
+		{name: "an SD card", free: 4000, source: 96, common: 144, tor: 144},
 		{name: "a share just above the least budget", free: 2900, source: 72, common: 128, tor: 128},
 		{name: "a small disk", free: 300, source: 64, common: 128, tor: 128},
 		{name: "no disk", free: -1, source: 64, common: 128, tor: 128},
-		{name: "a large total", setting: totalLimit + "=20gb", free: 500_000, source: 256, common: 384, tor: 128},
-		{name: "a small mailbox", setting: mailboxLimit + "=400mb", free: 500_000, source: 150, common: 225, tor: 128},
-		{name: "a common budget", setting: commonLimit + "=100mb", free: 500_000, source: 100, common: 100, tor: 128},
-		{name: "a budget for one sender", setting: sourceLimit + "=100mb", free: 500_000, source: 100, common: 150, tor: 128},
+		{name: "a large total", setting: totalLimit + "=20gb", free: 500_000, source: 1024, common: 1536, tor: 1536},
+		{name: "a small mailbox", setting: mailboxLimit + "=400mb", free: 500_000, source: 150, common: 225, tor: 225},
+		{name: "a common budget", setting: commonLimit + "=100mb", free: 500_000, source: 100, common: 100, tor: 1536},
+		{name: "a budget for one sender", setting: sourceLimit + "=100mb", free: 500_000, source: 100, common: 150, tor: 150},
 		{name: "the budgets of an earlier run", setting: commonLimit + "=128mb " + sourceLimit + "=64mb", free: 500_000, source: 64, common: 128, tor: 128},
 		{name: "no rate limit", setting: "HOLDMAIL_RATE_LIMIT=off", free: 500_000, source: 16, common: 64, tor: 32},
 		{name: "an open relay", open: true, free: 500_000, source: 64, common: 128, tor: 128},
@@ -114,7 +115,7 @@ func TestAnOfferFitsTheLimitsInTheUnit(t *testing.T) {
 	}
 }
 
-func TestLimitsWithAValueAreRaisedOnlyIfThatMoreThanDoublesSomething(t *testing.T) {
+func TestLimitsWithAValueAreRaisedOnlyIfThatGainsMuch(t *testing.T) {
 	const earlier = "total=2048 mailbox=256 common=128 source=64"
 	names := strings.NewReplacer("total", totalLimit, "mailbox", mailboxLimit, "common", commonLimit, "source", sourceLimit, "tor", torLimit)
 	settings := func(short string) (all []string) {
@@ -129,31 +130,37 @@ func TestLimitsWithAValueAreRaisedOnlyIfThatMoreThanDoublesSomething(t *testing.
 		open, is32Bit        bool
 		want                 string
 	}{
-		{name: "the limits of an earlier release", given: earlier, free: 12_000, want: "mailbox=1024 common=384 source=256"},
-		{name: "an open relay", given: earlier, free: 12_000, open: true, want: "mailbox=1024"},
+		{name: "the limits of an earlier release", given: earlier, free: 10_240, want: "mailbox=1024 common=384 source=256"},
+		{name: "the room for 147 MB", given: "total=2048 mailbox=1024 common=384 source=256", free: 50_000, want: "total=8192 mailbox=4096 common=1536 source=1024"},
+		{name: "the room for 295 MB", given: "total=4096 mailbox=2048 common=768 source=512", free: 50_000, want: "total=8192 mailbox=4096 common=1536 source=1024"},
+		{name: "a little more free space", given: "total=6912 mailbox=3456 common=1296 source=864", free: 36_000},
+		{name: "higher limits stay", given: "total=20000 mailbox=1024 common=5000 source=256", free: 50_000, want: "mailbox=4992 source=1024"},
+		{name: "room enough", given: "total=7168 mailbox=3072 common=1344 source=896", free: 500_000},
+		{name: "budgets that pause 500 MB", given: "total=8192 mailbox=3072 common=768 source=512", free: 50_000, want: "common=1536 source=1024"},
+		{name: "an open relay", given: earlier, free: 10_240, open: true, want: "mailbox=1024"},
 		{name: "a larger disk", given: "total=192 mailbox=96 common=128 source=64", free: 4000, want: "total=768 mailbox=384 common=144 source=96"},
-		{name: "just twice the form", given: "total=1024 mailbox=512 common=192 source=128", free: 12_000},
+		{name: "just twice the form", given: "total=1024 mailbox=512 common=192 source=128", free: 10_240},
 		{name: "a smaller disk", given: "total=2048 mailbox=1024 common=384 source=256", free: 1000},
 		{name: "a mailbox that guards a small disk", given: "total=4096 mailbox=16 common=128 source=64", free: 1000, want: "mailbox=96"},
 		{name: "a default mailbox that does so", given: "total=4096 common=128 source=64", free: 1000, want: "mailbox=96"},
-		{name: "a large total on a large disk", given: "total=8192 mailbox=16 common=384 source=256", free: 500_000, want: "mailbox=4096"},
-		{name: "32 bits", given: "total=64 mailbox=16 common=128 source=64", free: 12_000, is32Bit: true, want: "total=384 mailbox=192"},
+		{name: "a large total on a large disk", given: "total=8192 mailbox=16 common=384 source=256", free: 500_000, want: "mailbox=4096 common=1536 source=1024"},
+		{name: "32 bits", given: "total=64 mailbox=16 common=128 source=64", free: 10_240, is32Bit: true, want: "total=384 mailbox=192"},
 		{name: "Redis", given: "total=1024 mailbox=16 common=128 source=64", free: -1, want: "mailbox=512 common=192 source=128"},
 		{name: "a full disk", given: "total=64 mailbox=16", free: 100},
-		{name: "defaults are enough", given: "total=1536 common=384 source=256", free: 12_000, want: "mailbox=768"},
+		{name: "defaults are enough", given: "total=1536 common=384 source=256", free: 10_240, want: "mailbox=768"},
 
-		{name: "budgets that pause", given: "total=2048 mailbox=1024 common=128 source=64", free: 12_000, want: "common=384 source=256"},
-		{name: "budgets that pause on an open relay", given: "total=2048 mailbox=1024 common=32 source=16", free: 12_000, open: true},
-		{name: "budgets that would just double", given: "total=2048 mailbox=1024 common=192 source=128", free: 12_000},
+		{name: "budgets that pause", given: "total=2048 mailbox=1024 common=128 source=64", free: 10_240, want: "common=384 source=256"},
+		{name: "budgets that pause on an open relay", given: "total=2048 mailbox=1024 common=32 source=16", free: 10_240, open: true},
+		{name: "budgets that would just double", given: "total=2048 mailbox=1024 common=192 source=128", free: 10_240},
 		{name: "low budgets that pause nothing", given: "total=64 mailbox=32 common=32 source=16", free: 300},
-		{name: "the common budget pauses", given: "total=2048 mailbox=1024 common=160 source=160", free: 12_000, want: "common=384 source=256"},
-		{name: "budgets follow the limits that stay", given: "total=1536 mailbox=768 common=128 source=64", free: 12_000, want: "common=288 source=192"},
-		{name: "a higher budget stays", given: "total=2048 mailbox=1024 common=1000 source=64", free: 12_000, want: "source=256"},
-		{name: "Tor's budget", given: "total=2048 mailbox=1024 common=384 source=256 tor=32", free: 12_000, want: "tor=128"},
+		{name: "the common budget pauses", given: "total=2048 mailbox=1024 common=160 source=160", free: 10_240, want: "common=384 source=256"},
+		{name: "budgets follow the limits that stay", given: "total=1536 mailbox=768 common=128 source=64", free: 10_240, want: "common=288 source=192"},
+		{name: "a higher budget stays", given: "total=2048 mailbox=1024 common=1000 source=64", free: 10_240, want: "source=256"},
+		{name: "Tor's budget", given: "total=2048 mailbox=1024 common=384 source=256 tor=32", free: 10_240, want: "tor=384"},
 
-		{name: "a mailbox from a flag", given: earlier, outside: "mailbox", free: 12_000},
-		{name: "budgets from flags", given: earlier, outside: "common source", free: 12_000, want: "mailbox=1024"},
-		{name: "a common budget from a flag", given: earlier, outside: "common", free: 12_000, want: "mailbox=1024 source=128"},
+		{name: "a mailbox from a flag", given: earlier, outside: "mailbox", free: 10_240},
+		{name: "budgets from flags", given: earlier, outside: "common source", free: 10_240, want: "mailbox=1024"},
+		{name: "a common budget from a flag", given: earlier, outside: "common", free: 10_240, want: "mailbox=1024 source=128"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := newFake(t, settings(tt.given)...)

@@ -30,8 +30,8 @@ const (
 	// Mail gets one of diskParts of the free disk: the database can take 2.2 times its mail, and an upgrade copies it.
 	diskParts   = 5
 	totalStep   = 64 * mib
-	familyTotal = 2048 * mib
-	total32Bit  = 384 * mib // the database of a 32-bit system stops growing at 1 GiB
+	familyTotal = 8192 * mib // the share of one network holds the largest message
+	total32Bit  = 384 * mib  // the database of a 32-bit system stops growing at 1 GiB
 )
 
 // offer is a proposal of limits.
@@ -42,29 +42,40 @@ type offer struct {
 	raised   []string // those that it raises
 }
 
-// largestOffer returns an offer that also raises limits with a value, if that more than doubles the form's size or a budget
-// that is too low. Otherwise it returns roomOffer.
+// largestOffer returns an offer that also raises limits with a value, if that gains much for the form's size or for a
+// budget that is too low. Otherwise it returns roomOffer.
 func largestOffer(s state) offer {
 	budgets := []string{sourceLimit, commonLimit}
 	if s.OnionName != "" {
 		budgets = append(budgets, torLimit)
 	}
 	plain := roomOffer(s)
-	if o := fitRoom(s, append(budgets, totalLimit, mailboxLimit)); o.formBytes() > 2*plain.formBytes() {
+	if o := fitRoom(s, append(budgets, totalLimit, mailboxLimit)); o.gainsMuch(plain.formBytes(), o.formBytes()) {
 		return o
 	}
-	if o := fitRoom(s, budgets); s.closed && o.doublesLowBudget(plain.state) {
+	if o := fitRoom(s, budgets); s.closed && o.raisesLowBudget(plain.state) {
 		return o
 	}
 	return plain
 }
 
-// doublesLowBudget reports whether the offer more than doubles a budget of s that pauses the largest message.
-func (o offer) doublesLowBudget(s state) bool {
-	doubles := func(present, offered, usable int64) bool { return usable < s.networkShare() && offered > 2*present }
-	return doubles(s.DepositPerSource, o.DepositPerSource, s.DepositPerSource) ||
-		doubles(s.DepositGlobal, o.DepositGlobal, s.DepositGlobal*3/4) ||
-		doubles(s.Onion.DepositGlobal, o.Onion.DepositGlobal, s.Onion.DepositGlobal*3/4)
+// gainsMuch reports whether the offer more than doubles a figure, or raises it and has the largest room. A smaller gain
+// would bring the question back whenever the free space changes.
+func (o offer) gainsMuch(present, offered int64) bool {
+	if o.networkShare() >= maxSourceBudget {
+		return offered > present
+	}
+	return offered > 2*present
+}
+
+// raisesLowBudget reports whether the offer gains much for a budget of s that pauses the largest message.
+func (o offer) raisesLowBudget(s state) bool {
+	raises := func(present, offered, usable int64) bool {
+		return usable < s.networkShare() && o.gainsMuch(present, offered)
+	}
+	return raises(s.DepositPerSource, o.DepositPerSource, s.DepositPerSource) ||
+		raises(s.DepositGlobal, o.DepositGlobal, s.DepositGlobal*3/4) ||
+		raises(s.Onion.DepositGlobal, o.Onion.DepositGlobal, s.Onion.DepositGlobal*3/4)
 }
 
 // roomOffer changes no setting to which the owner has given a value.
@@ -144,16 +155,18 @@ func (s state) senderBudget() int64 {
 	return min(max(s.networkShare(), sourceBudget), maxSourceBudget)
 }
 
-// raiseBudgets offers senderBudget. The common budget is larger, so that one sender does not reach its reserved quarter.
+// raiseBudgets offers senderBudget. The common budget and Tor's are larger, so that one sender does not reach their
+// reserved quarter.
 func (o *offer) raiseBudgets() {
 	source := o.senderBudget()
 	if !o.mayRaise(sourceLimit) {
 		source = min(source, o.DepositPerSource)
 	}
-	o.raise(commonLimit, &o.DepositGlobal, max(source*3/2, commonBudget))
+	common := max(source*3/2, commonBudget)
+	o.raise(commonLimit, &o.DepositGlobal, common)
 	o.raise(sourceLimit, &o.DepositPerSource, min(source, o.DepositGlobal))
 	if o.OnionName != "" || o.Onion.Listen != "" {
-		o.raise(torLimit, &o.Onion.DepositGlobal, commonBudget)
+		o.raise(torLimit, &o.Onion.DepositGlobal, common)
 	}
 }
 

@@ -117,7 +117,7 @@ func TestEachDefaultOfNoHasItsReason(t *testing.T) {
 func TestTheEndSaysHowToGetWhatIsMissing(t *testing.T) {
 	const (
 		address, identity, name = "Choose one, and answer y", "Answer y to the new identity in: sudo holdmail setup\n", "type a name when"
-		accept, list, docs      = "For 147.6 MB, answer y", "For 147.6 MB, close the relay or", "For more room, see docs/"
+		accept, list, docs      = "For 500 MB, answer y", "For 500 MB, close the relay or", "For more room, see docs/"
 		phrase                  = "recovery phrase, run: holdmail identity show --phrase\n"
 	)
 	for _, tt := range []struct {
@@ -125,12 +125,12 @@ func TestTheEndSaysHowToGetWhatIsMissing(t *testing.T) {
 		free int64 // MiB
 		want []string
 	}{
-		{[]string{""}, 12_000, []string{address, list}},
-		{[]string{byProxy + "|Create an=n"}, 12_000, []string{identity, list}},
-		{[]string{byProxy + "|offered limits=n"}, 12_000, []string{name, accept}},
-		{[]string{byProxy + "|Name for=ann"}, 12_000, nil},
-		{[]string{byProxy + "|Name for=ann"}, 4000, []string{docs}},
-		{[]string{byProxy + "|Name for=ann", ""}, 12_000, []string{phrase}},
+		{[]string{""}, 50_000, []string{address, list}},
+		{[]string{byProxy + "|Create an=n"}, 50_000, []string{identity, list}},
+		{[]string{byProxy + "|offered limits=n"}, 50_000, []string{name, accept}},
+		{[]string{byProxy + "|Name for=ann"}, 50_000, nil},
+		{[]string{byProxy + "|Name for=ann"}, 30_000, []string{docs}},
+		{[]string{byProxy + "|Name for=ann", ""}, 50_000, []string{phrase}},
 	} {
 		f := newRelay(t)
 		f.state.freeBytes, f.onTerminal = tt.free*mib, true

@@ -101,7 +101,9 @@ func TestTheOfferAndTheEndSayHowMuchAFriendCanSend(t *testing.T) {
 		offer, end             string
 	}{
 		{name: "10 GiB", offer: "3.4 MB 147.6 MB", end: "147.6 MB in the form of your link or with holdmail send, and 2.9 MB with other wallets."},
-		{name: "32 bits", prepare: func(s *state) { s.is32Bit = true }, offer: "3.4 MB 27.6 MB", end: "27.6 MB in the form"},
+		{name: "34 GiB", prepare: func(s *state) { s.freeBytes = 35_000 * mib }, offer: "3.4 MB 500 MB", end: "500 MB in the form"},
+		{name: "30 GiB", prepare: func(s *state) { s.freeBytes = 30 << 30 }, offer: "3.4 MB 442.9 MB", end: "442.9 MB in the form"},
+		{name: "32 bits", prepare: func(s *state) { s.is32Bit, s.freeBytes = true, 100<<30 }, offer: "3.4 MB 27.6 MB", end: "27.6 MB in the form"},
 		{name: "a small disk", prepare: func(s *state) { s.freeBytes = 300 * mib }, offer: "3.4 MB 4.6 MB", end: "4.6 MB in the form"},
 		{name: "Redis", prepare: func(s *state) { s.freeBytes = -1 }, offer: "3.4 MB 18.4 MB", end: "18.4 MB in the form"},
 		{name: "a no", answers: "|offered limits=n", offer: "3.4 MB 147.6 MB", end: "3.4 MB in the form"},
@@ -142,10 +144,10 @@ func TestEnterNeverChangesALimitThatHasAValueOrLowersOneOfARelayInUse(t *testing
 		free                    int64 // MiB
 		want                    string
 	}{
-		{"a new relay gets the other limits", small, byProxy, 12_000, rest},
-		{"a yes raises it", small, byProxy + "|offered limits=y", 12_000, room},
-		{"a relay in use", inUse + small, "Create an=y|Close=y", 12_000, ""},
-		{"a relay in use takes the other limits", inUse + small, "Create an=y|Close=y|instead=y", 12_000, rest},
+		{"a new relay gets the other limits", small, byProxy, 10_240, rest},
+		{"a yes raises it", small, byProxy + "|offered limits=y", 10_240, room},
+		{"a relay in use", inUse + small, "Create an=y|Close=y", 10_240, ""},
+		{"a relay in use takes the other limits", inUse + small, "Create an=y|Close=y|instead=y", 10_240, rest},
 		{"a new relay on a small disk", "", byProxy, 1000, lower},
 		{"a relay in use on a small disk", inUse, "Create an=y|Close=y", 1000, ""},
 	} {
@@ -167,7 +169,7 @@ func TestEnterNeverChangesALimitThatHasAValueOrLowersOneOfARelayInUse(t *testing
 func TestTheTableOfAnOfferShowsAChange(t *testing.T) {
 	const common = commonLimit + "=384mb "
 	for _, tt := range []struct{ settings, row string }{
-		{common + "HOLDMAIL_ONION_NAME=" + onionName, "the rate limit for Tor 32.0 MiB 128.0 MiB"},
+		{common + "HOLDMAIL_ONION_NAME=" + onionName, "the rate limit for Tor 32.0 MiB 384.0 MiB"},
 		{common + "HOLDMAIL_ONION_LISTEN=127.0.0.1:4237", ""},
 		{"", "the rate limit for all senders 256.0 MiB 384.0 MiB"},
 		{common, ""},
