@@ -11,6 +11,9 @@ import (
 	"github.com/google/uuid"
 )
 
+// MaxAttachments is how many attachments a message can have.
+const MaxAttachments = maxItems
+
 // FolderFormat is the Format of a ZIP that stands for a folder.
 const FolderFormat = "holdmail-folder"
 

@@ -33,8 +33,25 @@ const (
 // partBytes is how much of a file a part has. Its envelope passes a proxy that takes 1 MiB.
 const partBytes = 512 << 10
 
-// ErrDraftSize is the error for more than MaxWholeBytes that cannot go in parts.
-var ErrDraftSize = errors.New("the message is too large: its text and what comes from pipes are limited to 16 MiB; save that as a file, and attach the file")
+// ErrDraftSize is the error for a text of more than MaxWholeBytes.
+var ErrDraftSize = errors.New("the message is too large: its text is limited to 16 MiB; save that as a file, and attach the file")
+
+// CheckCount returns an error if a message cannot have so many attachments.
+func CheckCount(attachments int) error {
+	if attachments > didcrypt.MaxAttachments {
+		return fmt.Errorf("nothing was sent, because a message takes at most %d attachments, and this one has %d: attach their folder instead",
+			didcrypt.MaxAttachments, attachments)
+	}
+	return nil
+}
+
+// CheckSize returns an error if no relay takes a message of so many bytes.
+func CheckSize(bytes int64) error {
+	if bytes > MaxDraftBytes {
+		return fmt.Errorf("the message is too large: it has %s, and no relay takes more than %s", roundedUp(bytes), cli.FileSize(MaxDraftBytes))
+	}
+	return nil
+}
 
 // Draft is a message that is not encrypted yet.
 type Draft struct {
@@ -51,10 +68,12 @@ type Draft struct {
 
 // file is an attachment of a draft.
 type file struct {
-	name    string
-	size    int64
-	open    func() (io.ReadCloser, error) // nil if the content is in memory
-	content []byte
+	name     string
+	size     int64
+	open     func() (io.ReadCloser, error) // nil if the content is in memory
+	content  []byte
+	format   string
+	modified time.Time // zero for none; not part of the digest that detects a repeat
 
 	// These are set once the file has been read.
 	mediaType string
@@ -71,6 +90,19 @@ func (d *Draft) Attach(name string, content []byte) {
 // Submission opens each file once, in their order.
 func (d *Draft) AttachReader(name string, size int64, open func() (io.ReadCloser, error)) {
 	d.files = append(d.files, file{name: name, size: size, open: open})
+}
+
+// Describe sets the format, which is "" or didcrypt.FolderFormat, and the time of the file that was attached last. The time
+// may be zero, and an anonymous message leaves it out.
+func (d *Draft) Describe(format string, modified time.Time) {
+	f := &d.files[len(d.files)-1]
+	f.format, f.modified = format, modified
+}
+
+func (d Draft) removeTimes() {
+	for i := range d.files {
+		d.files[i].modified = time.Time{}
+	}
 }
 
 func mediaTypeOf(content []byte) string {
@@ -184,7 +216,7 @@ func (d Draft) message(from, to did.ID, parts []outbox.Part) didcrypt.Message {
 	m.ID, m.Thread, m.FromPrior = cmp.Or(d.id, m.ID), d.Thread, d.fromPrior
 	isInParts := parts != nil
 	for _, f := range d.files {
-		a := didcrypt.Attachment{Filename: f.name, MediaType: f.mediaType, Content: f.content}
+		a := didcrypt.Attachment{Filename: f.name, MediaType: f.mediaType, Format: f.format, Modified: f.modified, Content: f.content}
 		for left := f.size; isInParts && left > 0; left -= partBytes {
 			link := didcrypt.PartLink{Bytes: min(left, partBytes)}
 			copy(link.Digest[:], parts[0].Digest)
@@ -201,6 +233,7 @@ func draftOf(m didcrypt.Message) Draft {
 	d := Draft{id: m.ID, written: m.Created, Thread: m.Thread, fromPrior: m.FromPrior, Text: text}
 	for _, a := range m.Attachments {
 		d.Attach(a.Filename, a.Content)
+		d.Describe(a.Format, a.Modified)
 	}
 	return d
 }
@@ -216,11 +249,14 @@ func (d Draft) fingerprint(labels outbox.Labels) fingerprint {
 	var rest []byte
 	for _, f := range d.files {
 		rest = fmt.Appendf(rest, " %q %x", f.name, f.sum)
+		if f.format != "" { // for a plain file, the digest must stay as earlier releases computed it
+			rest = fmt.Appendf(rest, " is %q", f.format)
+		}
 	}
-	if d.Thread != "" { // without a thread, the digest must stay as earlier releases computed it
+	if d.Thread != "" { // the same holds without a thread
 		rest = fmt.Appendf(rest, " in %q", d.Thread)
 	}
-	if labels != (outbox.Labels{}) { // the same holds without labels
+	if labels != (outbox.Labels{}) { // and without labels
 		rest = fmt.Appendf(rest, " tag %q as %q", labels.Tag, labels.Persona)
 	}
 	return fingerprint{sha256.Sum256([]byte(d.Text)), append(rest, d.salt...)}

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
@@ -96,4 +97,40 @@ func TestAFileMustNotChangeWhileItIsRead(t *testing.T) {
 			wallettest.WantError(t, last, tt.want)
 		})
 	}
+}
+
+func TestADraftFromTheOutboxKeepsFormatsAndTimes(t *testing.T) {
+	then := time.Unix(1_600_000_000, 0)
+	var d Draft
+	d.Attach("a.zip", []byte("b"))
+	d.Describe(didcrypt.FolderFormat, then)
+	got := draftOf(d.message("", "", nil)).message("", "", make([]outbox.Part, 1)).Attachments[0]
+	if got.Format != didcrypt.FolderFormat || !got.Modified.Equal(then) {
+		t.Errorf("got %+v, want a folder of %v", got, then)
+	}
+}
+
+func TestARepeatHasTheSameFormatAndAnyTime(t *testing.T) {
+	digest := func(format string, seconds int64) [32]byte {
+		var d Draft
+		d.Attach("a.zip", []byte("b"))
+		d.Describe(format, time.Unix(seconds, 0))
+		return d.fingerprint(outbox.Labels{}).digest("", did.Party{})
+	}
+	if digest("", 1) != digest("", 2) {
+		t.Error("another time gives another digest, want the same")
+	}
+	if digest("", 1) == digest(didcrypt.FolderFormat, 1) {
+		t.Error("a folder has the digest of its ZIP, want another")
+	}
+}
+
+func TestTooManyAttachmentsAreRefused(t *testing.T) {
+	var d Draft
+	for range 1000 {
+		d.Attach("a", nil)
+	}
+	wallettest.WantError(t, new(ownLetter).take(d), "")
+	d.Attach("a", nil)
+	wallettest.WantError(t, new(ownLetter).take(d), "at most 1000 attachments, and this one has 1001: attach their folder")
 }

@@ -86,8 +86,6 @@ func (p *parcel) choose(ctx context.Context) (c choice) {
 	case c.held.err == nil:
 	case !cli.IsTemporary(c.held.err) && ctx.Err() == nil:
 		return choice{held: c.held}
-	case d.Bytes() > MaxDraftBytes:
-		return choice{held: try{err: fmt.Errorf("the message is too large: it has %s, and no relay takes more than %s", roundedUp(d.Bytes()), cli.FileSize(MaxDraftBytes))}}
 	case d.isLarge():
 		c.shape = inParts
 	default:

@@ -61,8 +61,8 @@ func TestTheOffersDecideTheShapeOfADraft(t *testing.T) {
 		{"a large draft and no form", 20e6, []string{none}, unfitting, "g", "offers no form"},
 		{"a large draft and an error page", 20e6, []string{page}, inParts, "g", "404"},
 		{"a small draft and an error page", 4e6, []string{page}, whole, "gee", "404"},
-		{"more than any relay takes", 501e6, []string{`{"uploadLimit":5242880,"room":1e99}`}, unfitting, "g", "the limit is 500 MB"},
-		{"that, while the relay is down", 501e6, []string{down}, unfitting, "g", "no relay takes more than 500 MB"},
+		{"more than any relay takes", 501e6, []string{`{"uploadLimit":5242880,"room":1e99}`}, unfitting, "", "no relay takes more than 500 MB"},
+		{"that, at a relay with little room", 5e9, []string{tight}, unfitting, "", "no relay takes more than 500 MB"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			u := newUploading(t, len(tt.offers))

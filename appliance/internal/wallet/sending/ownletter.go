@@ -200,8 +200,10 @@ func (o *ownLetter) packAnew(ctx context.Context) error {
 
 // chooseOnce returns the shape for the draft. Only its first call asks the relays.
 func (o *ownLetter) chooseOnce(ctx context.Context) choice {
-	switch {
+	switch errSize := CheckSize(o.draft.Bytes()); {
 	case o.chosen != nil:
+	case errSize != nil:
+		o.chosen = &choice{held: try{err: errSize}}
 	case o.errLookup == nil:
 		o.chosen = new(o.choose(ctx))
 	case o.draft.isLarge():

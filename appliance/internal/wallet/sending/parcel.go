@@ -135,8 +135,18 @@ func (p *parcel) unsaved(why error) error {
 	return fmt.Errorf("nothing was sent, because large files go through the outbox: %w", why)
 }
 
-// checkLetter returns an error if the envelope that would follow the draft's parts cannot be sent.
+// checkLetter returns an error if the envelope that would follow the draft's parts cannot be sent. It removes the times of
+// the files if only they make the envelope too long.
 func (p *parcel) checkLetter() error {
+	err := p.checkLength()
+	if err == errLongText {
+		p.draft.removeTimes()
+		err = p.checkLength()
+	}
+	return err
+}
+
+func (p *parcel) checkLength() error {
 	count := 0
 	for _, f := range p.draft.files {
 		count += f.countParts()

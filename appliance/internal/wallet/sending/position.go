@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/folder"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/geotag"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 )
@@ -22,14 +23,32 @@ func (d *Draft) RemovePositions(notify notice.Func) error {
 		if err != nil {
 			return fmt.Errorf("cannot attach %s, so nothing was sent: %w", name, err)
 		}
-		if len(report.Patches) > 0 {
-			notify.Tell("the GPS position was removed from %s; your original has not changed", name)
-		}
-		if report.IsUnchecked {
-			notify.Warn("%s could not be checked for a GPS position, so it may tell where it was taken", name)
-		}
+		tellOfPositions(notify, name, report)
 	}
 	return nil
+}
+
+// WithoutPositions is like Draft.RemovePositions for a file in a folder, which must be an io.ReaderAt. It says what it has
+// found when the file is opened.
+func WithoutPositions(e folder.Entry, notify notice.Func) folder.Entry {
+	original := file{name: e.Path, size: e.Size, open: e.Open}
+	e.Open = func() (io.ReadCloser, error) {
+		r, report, err := original.openWithoutPositions()
+		if err == nil {
+			tellOfPositions(notify, displayname.Quote(original.name), report)
+		}
+		return r, err
+	}
+	return e
+}
+
+func tellOfPositions(notify notice.Func, name string, report geotag.Report) {
+	if len(report.Patches) > 0 {
+		notify.Tell("the GPS position was removed from %s; your original has not changed", name)
+	}
+	if report.IsUnchecked {
+		notify.Warn("%s could not be checked for a GPS position, so it may tell where it was taken", name)
+	}
 }
 
 func (f *file) removePositions() (geotag.Report, error) {

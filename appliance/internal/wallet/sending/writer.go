@@ -87,9 +87,12 @@ func (w Writer) Send(ctx context.Context, to contacts.Contact, compose func() (D
 	if err != nil {
 		return err
 	}
-	err = o.untimed(func() (err error) {
-		o.draft, err = compose()
-		return err
+	err = o.untimed(func() error {
+		d, err := compose()
+		if err != nil {
+			return err
+		}
+		return o.take(d)
 	})
 	if err != nil {
 		return err
@@ -98,6 +101,15 @@ func (w Writer) Send(ctx context.Context, to contacts.Contact, compose func() (D
 		o.draft.salt = rand.Text()
 	}
 	return o.send(ctx, NewRetrier(w.CorrespondentFlags))
+}
+
+// take makes d the draft of the letter, or returns an error if it has too many files.
+func (o *ownLetter) take(d Draft) error {
+	if o.options.Anonymous {
+		d.removeTimes()
+	}
+	o.draft = d
+	return CheckCount(len(d.files))
 }
 
 // Submission is a new message, as with --again, before its files are read. The caller may simply drop it.
@@ -118,7 +130,10 @@ func (w Writer) Prepare(ctx context.Context, to contacts.Contact, d Draft) (Subm
 	}
 	defer o.hangUp()
 	d.salt = rand.Text()
-	o.draft, o.leavesOthers, o.leavesUpload, o.retrier = d, true, !w.NoOutbox, NewRetrier(w.CorrespondentFlags)
+	if err := o.take(d); err != nil {
+		return Submission{}, err
+	}
+	o.leavesOthers, o.leavesUpload, o.retrier = true, !w.NoOutbox, NewRetrier(w.CorrespondentFlags)
 	o.retrier.besideFollow = true
 	if c := o.chooseOnce(ctx); c.shape == unfitting {
 		return Submission{}, c.held.err
