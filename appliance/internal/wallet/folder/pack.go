@@ -2,6 +2,7 @@ package folder
 
 import (
 	"archive/zip"
+	"bufio"
 	"context"
 	"errors"
 	"io"
@@ -30,7 +31,7 @@ type Entry struct {
 //
 // An entry without a time has the MS-DOS date 0, and no extended timestamp.
 func Pack(ctx context.Context, w io.Writer, entries []Entry) error {
-	archive, buffer := zip.NewWriter(w), make([]byte, 64<<10)
+	archive, buffer := zip.NewWriter(bufio.NewWriterSize(w, 64<<10)), make([]byte, 64<<10)
 	for _, e := range entries {
 		content, err := archive.CreateHeader(e.header())
 		if err == nil && !e.IsFolder {
