@@ -13,7 +13,20 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/sendcmd"
 )
+
+// flagFurtherFiles is sendcmd.FlagFurtherFiles for send and reply. It returns the line of another command as it is.
+func flagFurtherFiles(parser *kong.Kong, args []string) (flagged []string, isFound bool, err error) {
+	if args[0] != "send" && args[0] != "reply" {
+		return args, false, nil
+	}
+	commands := parser.Model.Children
+	command := commands[slices.IndexFunc(commands, func(c *kong.Node) bool { return c.Name == args[0] })]
+	return sendcmd.FlagFurtherFiles(args, func(flag string) bool {
+		return slices.ContainsFunc(command.Flags, func(f *kong.Flag) bool { return "--"+f.Name == flag && !f.IsBool() })
+	})
+}
 
 // argumentWarnings returns a warning for each argument that a valid command line drops, or takes for something else
 // than the person may think.

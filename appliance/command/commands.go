@@ -57,9 +57,17 @@ func run(ctx context.Context, args []string) int {
 	if code, done := runUnparsed(ctx, args); done {
 		return code
 	}
-	command, err := parserFor(args[0]).Parse(args)
+	parser := parserFor(args[0])
+	args, hasFurtherFiles, err := flagFurtherFiles(parser, args)
+	if err != nil {
+		return cli.Fail(err)
+	}
+	command, err := parser.Parse(args)
 	if err != nil {
 		return cli.Fail(cmp.Or(explainGuess(args), fmt.Errorf("%w%s; see %s --help", parseError{err}, rightForm(err), namedCommand(err))))
+	}
+	if message, ok := reflect.TypeAssert[interface{ IgnoreInput() }](command.Selected().Target.Addr()); ok && hasFurtherFiles {
+		message.IgnoreInput()
 	}
 	cli.WarnEach(argumentWarnings(command))
 	if err := checkTorsocks(command); err != nil {

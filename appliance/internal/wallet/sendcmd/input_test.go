@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sending"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
@@ -22,6 +23,14 @@ func setStdin(t *testing.T, text string) {
 		os.Stdin = before
 		f.Close()
 	})
+}
+
+func readDraft(t *testing.T, text *string, files []string) (sending.Draft, error) {
+	s := &spool{folder: t.TempDir()}
+	t.Cleanup(s.close)
+	f := MessageFlags{Attach: files}
+	f.Notify = notice.Print
+	return f.readDraft(t.Context(), text, s)
 }
 
 func TestTextOfADraft(t *testing.T) {
@@ -50,7 +59,7 @@ func TestTextOfADraft(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			setStdin(t, tt.stdin)
-			got, err := readDraft(t.Context(), tt.argument, nil)
+			got, err := readDraft(t, tt.argument, nil)
 			wallettest.WantError(t, err, tt.err)
 			if err == nil && got.Text != tt.want {
 				t.Errorf("text = %q, want %q", got.Text, tt.want)
@@ -60,7 +69,7 @@ func TestTextOfADraft(t *testing.T) {
 }
 
 func TestAMissingAttachmentIsNamedAsOne(t *testing.T) {
-	_, err := readDraft(t.Context(), new("hi"), []string{"missing.jpg"})
+	_, err := readDraft(t, new("hi"), []string{"missing.jpg"})
 	wallettest.WantError(t, err, "cannot attach missing.jpg, so nothing was sent: ")
 }
 
@@ -77,12 +86,12 @@ func TestOnlyTheTextOfADraftHasALimit(t *testing.T) {
 		{"large files", "", "", []string{full, twoBytes, full}, 2*limit + 2, ""},
 		{"the longest text", "-", strings.Repeat("x", limit), []string{twoBytes}, limit + 2, ""},
 		{"a longer text", "-", strings.Repeat("x", limit+1), nil, 0, "save that as a file"},
-		{"a folder", "x", "", []string{t.TempDir()}, 0, "is a folder"},
+		{"an empty folder", "x", "", []string{t.TempDir()}, 1 + 22, ""},
 		{"a missing file", "x", "", []string{full, twoBytes, twoBytes + ".missing"}, 0, "small.missing"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			setStdin(t, tt.stdin)
-			d, err := readDraft(t.Context(), &tt.text, tt.files)
+			d, err := readDraft(t, &tt.text, tt.files)
 			wallettest.WantError(t, err, tt.err)
 			if err == nil && d.Bytes() != tt.bytes {
 				t.Errorf("the draft has %d bytes, want %d", d.Bytes(), tt.bytes)

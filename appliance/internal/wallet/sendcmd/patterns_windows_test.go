@@ -2,6 +2,7 @@ package sendcmd
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -32,7 +33,7 @@ func TestAttachExpandsPatternsOnWindows(t *testing.T) {
 		for _, path := range paths {
 			got = append(got, filepath.Base(path))
 		}
-		if _, errRead := readDraft(t.Context(), new("look"), []string{pattern}); (errRead == nil) != (err == nil) {
+		if _, errRead := readDraft(t, new("look"), []string{pattern}); (errRead == nil) != (err == nil) {
 			t.Errorf("%s: reading the files gives %v, want %v", pattern, errRead, err)
 		}
 		if err != nil {
@@ -40,6 +41,16 @@ func TestAttachExpandsPatternsOnWindows(t *testing.T) {
 		}
 		if strings.Join(got, " ") != want {
 			t.Errorf("%s: got %q, want %s", pattern, got, want)
+		}
+	}
+}
+
+func TestAFurtherWordFollowsTheLastMatchOnWindows(t *testing.T) {
+	t.Chdir(tree(t, "a.jpg", "b.png"))
+	for word, want := range map[string]string{"b.png": "--attach=b.png", "why?": "why?", "*.png": "is ambiguous"} {
+		args, _, err := FlagFurtherFiles([]string{"send", "ann", "--attach", "*.jpg", word}, func(string) bool { return true })
+		if got := fmt.Sprint(args, err); !strings.Contains(got, " "+want) {
+			t.Errorf("%s: got %s, want %s", word, got, want)
 		}
 	}
 }

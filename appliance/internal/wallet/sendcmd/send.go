@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"runtime/debug"
+	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
@@ -17,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/folder"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sending"
 )
@@ -34,6 +36,9 @@ func (Send) Help() string {
 
     holdmail send ben "Lunch at noon?"
     holdmail send ben "Here is the menu" --attach menu.pdf
+    holdmail send ben "The photos" --attach *.jpg
+    holdmail send ben --attach Documents
+    tar c Documents | holdmail send ben --attach - --name backup.tar
     holdmail send ben < notes.txt
 
 "sent" means that the recipient's relay has the message, not that the recipient has read it.`
@@ -41,9 +46,36 @@ func (Send) Help() string {
 
 // MessageFlags are the flags of send and reply.
 type MessageFlags struct {
-	Attach []string `sep:"none" placeholder:"FILE" help:"File to send with the text. Repeat the flag for several."`
+	Attach []string `sep:"none" placeholder:"FILE" help:"File or folder to send with the text, or - for standard input. Further files of the same folder may follow, as with *.jpg. Repeat the flag for others."`
+	Name   *string  `placeholder:"FILENAME" help:"Name of the file that \"--attach -\" sends; the default is stdin."`
 	sending.LetterFlags
+
+	ignoresInput bool
 }
+
+// attachesInput reports whether standard input is one of the files.
+func (f MessageFlags) attachesInput() bool { return slices.Contains(f.Attach, standardInput) }
+
+// validate returns an error for a flag with a wrong value, and if standard input is needed twice.
+func (f MessageFlags) validate(text *string) error {
+	const maxNameBytes = 255
+	first := slices.Index(f.Attach, standardInput)
+	switch {
+	case slices.Contains(f.Attach[first+1:], standardInput):
+		return errors.New("--attach: standard input can be attached only once")
+	case f.attachesInput() && text != nil && *text == standardInput:
+		return errors.New("standard input cannot be both the text and a file: give the text as an argument")
+	case f.Name == nil:
+	case !f.attachesInput():
+		return errors.New(`--name needs "--attach -", because it names the file from standard input`)
+	case folder.CheckName(*f.Name) != nil || strings.ContainsAny(*f.Name, `/\`) || len(*f.Name) > maxNameBytes:
+		return errors.New("--name: want the name of a file without its folder, such as backup.tar, of at most 255 bytes")
+	}
+	return f.LetterFlags.Validate()
+}
+
+// Validate returns an error for a wrong flag.
+func (s Send) Validate() error { return s.validate(s.Text) }
 
 func (f MessageFlags) writer() sending.Writer { return sending.Writer{LetterFlags: f.LetterFlags} }
 
@@ -67,8 +99,15 @@ func (s Send) write(ctx context.Context, to contacts.Contact, thread string) err
 	debug.SetGCPercent(wallet.FrugalGC)
 	ctx = cli.ShowTransfers(ctx)
 	defer s.warnOfUnreadInput(os.Stdin) // a program that writes to the pipe has time to start meanwhile
+	var kept spool
+	defer kept.close()
 	return s.writer().Send(ctx, to, func() (sending.Draft, error) {
-		d, err := readDraft(ctx, s.Text, s.Attach)
+		mail, err := s.Inbox()
+		if err != nil {
+			return sending.Draft{}, err
+		}
+		kept.folder = string(mail)
+		d, err := s.readDraft(ctx, s.Text, &kept)
 		d.Thread = thread
 		if err == nil && s.Anonymous {
 			err = d.RemovePositions(s.Notify)
@@ -83,6 +122,9 @@ type Reply struct {
 	Text   *string       `arg:"" optional:"" help:"The text, in quotes. Without it, the text is read from standard input. Put -- before a text that begins with a hyphen."`
 	MessageFlags
 }
+
+// Validate returns an error for a wrong flag.
+func (r Reply) Validate() error { return r.validate(r.Text) }
 
 // Run is Send.Run for the proved sender of the message, in its thread.
 func (r Reply) Run(ctx context.Context) error {
@@ -119,7 +161,7 @@ func (s Send) argumentAdvice() string {
 		return "put a name with spaces in quotes, as in holdmail send " + terminal.ShellWord(whole.Name)
 	}
 	if len(s.Attach) > 0 && s.isFile(s.To) {
-		return "to send it as a file, write " + s.attachAlso(s.To)
+		return "to send it as a file, put the recipient first, or write " + s.attachAlso(s.To)
 	}
 	return ""
 }

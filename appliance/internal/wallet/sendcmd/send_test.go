@@ -107,6 +107,12 @@ func TestANameWithoutQuotesSendsNothingToAnotherContact(t *testing.T) {
 func TestCommandLinesOfSend(t *testing.T) {
 	for _, tt := range []struct{ line, want string }{
 		{"send ann hi --retry 24h --via relay.example", ""},
+		{"send ann hi --attach - --name a.tar", ""},
+		{"send ann --attach - --attach a --attach -", "only once"},
+		{"send ann - --attach -", "both the text and a file"},
+		{"send ann --attach a --name b", "--name needs"},
+		{"send ann --attach - --name=", "--name: want"},
+		{"send ann --attach - --name a/b", "--name: want"},
 		{"send ann hi --retry 25h", "--retry"},
 		{"send ann hi --via 0.0.0.0:4236", "--via: that is a listen address"},
 		{"send ann hi --socks 9050", "--socks"},

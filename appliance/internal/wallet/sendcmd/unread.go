@@ -14,10 +14,13 @@ import (
 // longer for them than a send takes, and a pipe may also stay silent for good.
 const pipePatience = time.Second
 
-// warnOfUnreadInput warns if the text is an argument, and standard input has data too. An empty text is the way to say that
+// warnOfUnreadInput warns if standard input has data, and is neither the text nor a file. An empty text is the way to say that
 // standard input is not meant. The data may be the next lines of a loop, so this does not read it.
 func (s Send) warnOfUnreadInput(input *os.File) {
-	if s.Text == nil || *s.Text == "-" || *s.Text == "" {
+	isBesideText := s.Text != nil && *s.Text != standardInput && *s.Text != ""
+	isBesidePattern := s.Text == nil && s.ignoresInput
+	isUnused := isBesideText || isBesidePattern
+	if !isUnused || s.attachesInput() {
 		return
 	}
 	stat, err := input.Stat()
@@ -28,8 +31,12 @@ func (s Send) warnOfUnreadInput(input *os.File) {
 		attached, err := os.Stat(path)
 		return err == nil && os.SameFile(attached, stat)
 	})
-	if !isAttached && hasUnreadData(input, stat) {
-		cli.Warn("standard input is not sent, because the text is an argument: to send it, save it as a file and add --attach FILE; in %s, add <%s",
+	switch {
+	case isAttached || !hasUnreadData(input, stat):
+	case isBesidePattern:
+		cli.Warn(`standard input is not sent, because --attach has several files: give - as the text to send it, or "" to send no text`)
+	default:
+		cli.Warn("standard input is not sent, because the text is an argument: to send it as a file, add --attach -; in %s, add <%s",
 			cli.InputLoop, os.DevNull)
 	}
 }
