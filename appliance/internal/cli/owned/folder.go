@@ -133,11 +133,11 @@ func (f *folder) takeOwnerOf(name string) {
 }
 
 // open opens or creates a file. A file that exists keeps its owner.
-func (f *folder) open(name string, flag int) (*os.File, error) {
+func (f *folder) open(name string, flag int, mode fs.FileMode) (*os.File, error) {
 	for {
 		var file *os.File
 		err := createAs(f.owner, func() (err error) {
-			file, err = f.OpenFile(name, flag|os.O_CREATE|os.O_EXCL, 0o600)
+			file, err = f.OpenFile(name, flag|os.O_CREATE|os.O_EXCL, mode)
 			return err
 		})
 		if err == nil {
@@ -191,7 +191,7 @@ func (f *folder) adopt(name string, create func() error) error {
 // put writes a file under a name that durable.RemoveUnfinished knows, and renames it once it is on the disk. check may be nil.
 func (f *folder) put(name string, content []byte, check func(string) error, rename func(from, to string) error) error {
 	candidate := "." + name + ".new-" + rand.Text()[:10]
-	file, err := f.open(candidate, os.O_WRONLY|os.O_EXCL)
+	file, err := f.open(candidate, os.O_WRONLY|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}

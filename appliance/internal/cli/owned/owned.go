@@ -25,7 +25,7 @@ func OpenFile(path string, flag int) (*os.File, error) {
 		return durable.OpenFile(path, flag|os.O_CREATE, 0o600)
 	}
 	defer f.Close()
-	return f.open(filepath.Base(path), flag)
+	return f.open(filepath.Base(path), flag, 0o600)
 }
 
 // CreateDocument is like durable.CreateDocument.
