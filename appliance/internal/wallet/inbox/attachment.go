@@ -4,45 +4,113 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
-	"unicode"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 )
 
 const (
-	filesFolder = "files"
-
-	maxStem      = 150 // bytes of a file's name before its extension
-	maxExtension = 16  // bytes
+	filesFolder  = "files"
 	maxNamesakes = 1000
 )
 
 // FilesOf returns the default folder for the attachments of an entry.
 func (in Inbox) FilesOf(e Entry) string { return in.path(filesFolder, strconv.Itoa(e.Number)) }
 
-// SaveAttachment writes content to a file in folder, and returns its path. The name is a harmless form of the one that
-// the sender wants. It replaces no file and follows no link: if the name is in use for other content, it gets a number.
-// The disk decides whether a name is in use, so that also holds where it ignores case or the Unicode normalization form.
-func SaveAttachment(folder, wanted string, content []byte) (string, error) {
-	return saveNamesake(folder, wanted, hasContent(content), func(path string) error { return createDownload(path, content) })
+// Attachment is what a letter says of an attachment, without the content.
+type Attachment struct {
+	Inbox    Inbox
+	Letter   Entry
+	Index    int       // among the attachments of the letter
+	Name     string    // the name that the sender wants
+	Modified time.Time // by the sender's word; zero for none
 }
+
+// Inline is an attachment that is in the envelope of its letter.
+type Inline struct {
+	Attachment
+	Content []byte
+}
+
+// Save writes the content to a file in folder, and returns its path. The name is a harmless form of the one that the sender
+// wants. It replaces no file and follows no link: if the name is in use for other content, it gets a number.
+// The disk decides whether a name is in use, so that also holds where it ignores case or the Unicode normalization form.
+func (a Inline) Save(folder string) (string, error) {
+	if path := a.findFormer(folder, 0, hasContent(a.Content)); path != "" {
+		return path, nil
+	}
+	return saveNamesake(folder, a.namesake, hasContent(a.Content), a.create)
+}
+
+func (a Inline) create(path string) error {
+	f, err := createUnfinished(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	defer f.remove()
+	if err := writeDownload(f.File, bytes.NewReader(a.Content), a.Modified); err != nil {
+		return err
+	}
+	if err := f.Sync(); err != nil {
+		return err
+	}
+	return f.move(path)
+}
+
+// Find returns the path of the file that Save has written, or "" if it is gone or changed.
+func (a Inline) Find(folder string) string { return a.find(folder, hasContent(a.Content)) }
+
+func (a Attachment) namesake(n int) string { return namesake(a.Name, n) }
+
+// find looks beyond as many missing files as the letter has earlier attachments, each of which may have had the same name.
+func (a Attachment) find(folder string, holds holdsFunc) string {
+	if path := findNamesake(folder, a.namesake, a.Index, holds); path != "" {
+		return path
+	}
+	return a.findFormer(folder, a.Index, holds)
+}
+
+// findFormer returns the path at which an earlier release has saved the attachment under another name, or "".
+func (a Attachment) findFormer(folder string, gaps int, holds holdsFunc) string {
+	former := func(n int) string { return formerNamesake(a.Name, n) }
+	if a.Letter.IsNew() || former(2) == a.namesake(2) {
+		return ""
+	}
+	return findNamesake(folder, former, gaps, holds)
+}
+
+// writeDownload fills a new file, and gives it the sender's time and the mark that a browser sets. With that mark, the system
+// and other programs warn before they run the file.
+func writeDownload(f *os.File, content io.WriterTo, modified time.Time) error {
+	_ = markDownload(f) // FAT and some shares keep no mark, and the attachment is still wanted there
+	if _, err := content.WriteTo(f); err != nil {
+		return err
+	}
+	if isPast(modified) {
+		_ = setModified(f, modified) // on a disk that refuses, the file has the time at which it was saved
+	}
+	return nil
+}
+
+// isPast reports whether a sender's time is one that a file can have had.
+func isPast(t time.Time) bool { return t.Unix() > 0 && t.Before(time.Now()) }
 
 // holdsFunc reports whether a file has the content of an attachment.
 type holdsFunc func(path string, stat fs.FileInfo) bool
 
 // saveNamesake returns the first name that holds the attachment, or at which create makes it.
-func saveNamesake(folder, wanted string, holds holdsFunc, create func(path string) error) (string, error) {
+func saveNamesake(folder string, name func(n int) string, holds holdsFunc, create func(path string) error) (string, error) {
 	if err := owned.MakeFolder(folder); err != nil {
 		return "", err
 	}
 	for n := 1; n <= maxNamesakes; n++ {
-		path := filepath.Join(folder, namesake(wanted, n))
+		path := filepath.Join(folder, name(n))
 		if !paths.IsTaken(path) {
 			if err := create(path); !errors.Is(err, fs.ErrExist) { // another command may be saving it too
 				return path, err
@@ -52,55 +120,19 @@ func saveNamesake(folder, wanted string, holds holdsFunc, create func(path strin
 			return path, nil
 		}
 	}
-	return "", fmt.Errorf("%s has too many files named like %s", folder, namesake(wanted, 1))
+	return "", fmt.Errorf("%s has too many files named like %s", folder, name(1))
 }
 
-// FindAttachment returns the path of the file that SaveAttachment has written, or "" if it is gone or changed. before is the
-// number of earlier attachments of the message, each of which may have had the same name.
-func FindAttachment(folder, wanted string, content []byte, before int) string {
-	return findNamesake(folder, wanted, before, hasContent(content))
-}
-
-func findNamesake(folder, wanted string, before int, holds holdsFunc) string {
+func findNamesake(folder string, name func(n int) string, gaps int, holds holdsFunc) string {
 	for n := 1; ; n++ {
-		path := filepath.Join(folder, namesake(wanted, n))
+		path := filepath.Join(folder, name(n))
 		switch stat, err := os.Lstat(path); {
 		case err == nil && holds(path, stat):
 			return path
-		case err != nil && n > before:
+		case err != nil && n > gaps:
 			return ""
 		}
 	}
-}
-
-// HarmlessName returns the name that SaveAttachment gives a file in an empty folder.
-func HarmlessName(wanted string) string { return namesake(wanted, 1) }
-
-// namesake returns the name for the nth file of a folder that wants the same name.
-func namesake(wanted string, n int) string { return numberedName(wanted, n, allowedStem) }
-
-// PortableName returns a name that is harmless on every system, for the nth file that wants the same name.
-func PortableName(wanted string, n int) string { return numberedName(wanted, n, windowsStem) }
-
-func numberedName(wanted string, n int, allowed func(stem, extension string) string) string {
-	stem, extension := harmless(wanted)
-	stem = allowed(stem, extension)
-	if n > 1 {
-		stem += "-" + strconv.Itoa(n)
-	}
-	return stem + extension
-}
-
-// windowsStem changes the stem of a harmless name if Windows would take the name for a device, or for the file with which
-// Explorer changes a folder. harmless has replaced the $ of CONIN$, the ~ of a short name and the colon of a stream.
-func windowsStem(stem, extension string) string {
-	if extension == "" {
-		stem = strings.TrimRight(stem, ".") // a long name may have been cut there
-	}
-	if name := stem + extension; paths.IsWindowsDevice(name) || strings.EqualFold(name, "desktop.ini") {
-		return "_" + stem
-	}
-	return stem
 }
 
 func hasContent(content []byte) holdsFunc {
@@ -111,26 +143,4 @@ func hasContent(content []byte) holdsFunc {
 		held, err := os.ReadFile(path)
 		return err == nil && bytes.Equal(held, content)
 	}
-}
-
-// harmless returns a name without folders, which is not hidden, is no flag, and has nothing that a terminal or a shell
-// would act on.
-func harmless(wanted string) (stem, extension string) {
-	name := strings.Map(func(c rune) rune {
-		if unicode.In(c, unicode.L, unicode.M, unicode.N) || strings.ContainsRune(".-+,", c) {
-			return c
-		}
-		return '_'
-	}, wanted[strings.LastIndexAny(wanted, `/\`)+1:])
-	name = strings.TrimRight(strings.TrimLeft(name, ".-+"), ".")
-	extension = filepath.Ext(name)
-	if len(extension) > maxExtension {
-		extension = ""
-	}
-	stem = strings.TrimSuffix(name, extension)
-	stem = strings.ToValidUTF8(stem[:min(len(stem), maxStem)], "")
-	if stem == "" {
-		stem = "attachment"
-	}
-	return stem, extension
 }

@@ -31,7 +31,7 @@ func (in Inbox) Delete(ctx context.Context, entries []Entry, linksOf func(Entry)
 		return 0, err
 	}
 	defer folder.Close()
-	removeUnjoined(in.path(filesFolder))
+	removeUnfinishedIn(in.path(filesFolder))
 	isChosen, gone, parts, claims := OneOf(entries), map[string]bool{}, partSet{}, in.Claims()
 	removeFiles := func(e Entry) error {
 		if err := owned.RemoveAll(in.FilesOf(e)); err != nil {

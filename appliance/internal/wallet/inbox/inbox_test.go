@@ -75,7 +75,7 @@ func TestASlowRelayOrReaderHoldsUpNoOtherMail(t *testing.T) {
 
 func TestAnAttachmentGetsAHarmlessName(t *testing.T) {
 	for wanted, want := range map[string]string{
-		"Grüße 1.tar.gz":                        "Grüße_1.tar.gz",
+		"Grüße 1.tar.gz":                        "Grüße 1.tar.gz",
 		"../../.ssh/authorized_keys":            "authorized_keys",
 		`C:\Users\ann\a.txt`:                    "a.txt",
 		".bashrc":                               "bashrc",
@@ -83,11 +83,11 @@ func TestAnAttachmentGetsAHarmlessName(t *testing.T) {
 		"..":                                    "attachment",
 		"":                                      "attachment",
 		"a\u202egpj.exe":                        "a_gpj.exe",
-		"$(x)\n\x1b\x00\xff":                    "__x_____",
-		"a" + strings.Repeat("ä", 999) + ".pdf": "a" + strings.Repeat("ä", 74) + ".pdf",
+		"$(x)\n\x1b\x00\xff":                    "_(x)____",
+		"a" + strings.Repeat("ä", 999) + ".pdf": "a" + strings.Repeat("ä", 69) + ".pdf",
 	} {
 		folder := t.TempDir()
-		if got, err := inbox.SaveAttachment(folder, wanted, []byte("x")); err != nil || got != filepath.Join(folder, want) {
+		if got, err := saveFile(folder, wanted, []byte("x")); err != nil || got != filepath.Join(folder, want) {
 			t.Errorf("%.40q is saved as %q, %v; want %q", wanted, got, err, want)
 		}
 	}

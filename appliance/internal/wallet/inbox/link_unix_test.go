@@ -6,8 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-
-	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
 )
 
 // Wine only pretends to make symbolic links, and Windows needs a privilege for them.
@@ -18,7 +16,7 @@ func TestAnAttachmentReplacesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, tt := range []struct{ content, want string }{{"one", "a-2.txt"}, {"two", "a-3.txt"}, {"one", "a-2.txt"}} {
-		path, err := inbox.SaveAttachment(folder, "a.txt", []byte(tt.content))
+		path, err := saveFile(folder, "a.txt", []byte(tt.content))
 		held, _ := os.ReadFile(path)
 		if err != nil || filepath.Base(path) != tt.want || string(held) != tt.content {
 			t.Errorf("%s is saved as %s with %q, %v; want %s", tt.content, path, held, err, tt.want)

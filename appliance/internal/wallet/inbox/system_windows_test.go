@@ -12,13 +12,13 @@ import (
 )
 
 func TestAnAttachmentGetsNoNameThatWindowsReserves(t *testing.T) {
-	long := strings.Repeat("a", 149)
+	long := strings.Repeat("a", 142)
 	for wanted, want := range map[string]string{
-		"nul": "_nul", "aux.txt": "_aux.txt", "Con.tar.gz": "_Con.tar.gz", "COM1": "_COM1", "lpt².a": "_lpt².a", "prn.": "_prn",
+		"nul": "_nul", "nul .txt": "_nul .txt", "aux.txt": "_aux.txt", "Con.tar.gz": "_Con.tar.gz", "COM1": "_COM1", "lpt².a": "_lpt².a", "prn.": "_prn",
 		"CONIN$": "CONIN_", "Desktop.ini": "_Desktop.ini", "PROGRA~1": "PROGRA_1", "null": "null", "com10": "com10",
 		long + "." + long: long,
 	} {
-		if got, err := inbox.SaveAttachment(t.TempDir(), wanted, []byte("x")); err != nil || filepath.Base(got) != want {
+		if got, err := saveFile(t.TempDir(), wanted, []byte("x")); err != nil || filepath.Base(got) != want {
 			t.Errorf("%.40q is saved as %q, %v; want %q", wanted, got, err, want)
 		}
 	}
@@ -26,7 +26,7 @@ func TestAnAttachmentGetsNoNameThatWindowsReserves(t *testing.T) {
 
 func TestAnAttachmentIsMarkedAsADownload(t *testing.T) {
 	folder := t.TempDir()
-	path, err := inbox.SaveAttachment(folder, "run.bat", []byte("x"))
+	path, err := saveFile(folder, "run.bat", []byte("x"))
 	if err != nil {
 		t.Fatal(err)
 	}

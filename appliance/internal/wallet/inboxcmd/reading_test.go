@@ -86,7 +86,7 @@ func TestTheBytesOfAFileDecideWhetherItIsAPicture(t *testing.T) {
 		res, body := wallettest.Post(t, o.page, "file", fileQuery{ID: id})
 		want(t, "download", res.Header.Get("Content-Type")+string(body), "application/octet-stream"+content)
 		f := o.open(id).Files[0]
-		want(t, content, f, file{Name: "../a b.png", SaveAs: "a_b.png", Bytes: int64(len(content)), Picture: picture, Unshown: f.Unshown})
+		want(t, content, f, file{Name: "../a b.png", SaveAs: "a b.png", Bytes: int64(len(content)), Picture: picture, Unshown: f.Unshown})
 		want(t, "it says why it is not shown", f.Unshown != "", picture == "")
 	}
 }

@@ -1,9 +1,11 @@
 package letter
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
@@ -29,20 +31,6 @@ type content interface {
 	Save(folder string) (string, error)
 }
 
-// inline is an attachment that is in the envelope of its letter.
-type inline struct {
-	didcrypt.Attachment
-	index int
-}
-
-func (a inline) Find(folder string) string {
-	return inbox.FindAttachment(folder, a.Filename, a.Content, a.index)
-}
-
-func (a inline) Save(folder string) (string, error) {
-	return inbox.SaveAttachment(folder, a.Filename, a.Content)
-}
-
 // attach lists the attachments, and either saves them or looks for their files. It keeps the mark inbox.Unsaved up to date,
 // and returns the first error of the disk.
 func (o *Opener) attach(l *Letter, e inbox.Entry, attachments []didcrypt.Attachment, parts map[int]*Parts, saves bool) error {
@@ -51,7 +39,7 @@ func (o *Opener) attach(l *Letter, e inbox.Entry, attachments []didcrypt.Attachm
 	isPostponed := false // the next read saves the further files of a contact
 	if !o.AllFiles && !o.InMemory && len(attachments) > maxFiles {
 		savesAll := saves && l.Contact != ""
-		isPostponed = savesAll && !wasUnsaved && o.lacksFurtherFile(e, attachments, parts)
+		isPostponed = savesAll && !wasUnsaved && o.lacksFurtherFile(l, e, attachments, parts)
 		if isPostponed || !savesAll {
 			attachments, l.Omitted = attachments[:maxFiles], len(attachments)-maxFiles
 		}
@@ -79,9 +67,9 @@ func (o *Opener) markUnsaved(l *Letter, e inbox.Entry, cause error) error {
 }
 
 // lacksFurtherFile reports whether a whole file after the first maxFiles is not saved.
-func (o *Opener) lacksFurtherFile(e inbox.Entry, attachments []didcrypt.Attachment, parts map[int]*Parts) bool {
+func (o *Opener) lacksFurtherFile(l *Letter, e inbox.Entry, attachments []didcrypt.Attachment, parts map[int]*Parts) bool {
 	for i := maxFiles; i < len(attachments); i++ {
-		if _, c := o.describe(e, i, attachments[i], parts[i]); c != nil && c.Find(o.folderOf(e)) == "" {
+		if _, c := o.describe(l, e, i, attachments[i], parts[i]); c != nil && c.Find(o.folderOf(e)) == "" {
 			return true
 		}
 	}
@@ -95,7 +83,7 @@ func (o *Opener) saveEach(l *Letter, e inbox.Entry, attachments []didcrypt.Attac
 	isCounted := !o.AllFiles && !o.InMemory && l.Contact == ""
 	folder := o.folderOf(e)
 	for i, a := range attachments {
-		listed, c := o.describe(e, i, a, parts[i])
+		listed, c := o.describe(l, e, i, a, parts[i])
 		if c != nil && !o.InMemory && (isCounted || !saves) {
 			listed.Path = c.Find(folder)
 		}
@@ -119,14 +107,20 @@ func (o *Opener) saveEach(l *Letter, e inbox.Entry, attachments []didcrypt.Attac
 				first = cmp.Or(first, err)
 			}
 		}
+		if p, isPacked := c.(*packed); isPacked && listed.Path != "" {
+			p.explain(&listed, folder)
+		}
 		l.Attachments = append(l.Attachments, listed)
 	}
 	return first
 }
 
 // describe lists an attachment, and returns its content if that can be saved. parts is nil unless it has come in parts.
-func (o *Opener) describe(e inbox.Entry, index int, a didcrypt.Attachment, parts *Parts) (Attachment, content) {
+func (o *Opener) describe(l *Letter, e inbox.Entry, index int, a didcrypt.Attachment, parts *Parts) (Attachment, content) {
 	listed := Attachment{Name: a.Filename, MediaType: a.MediaType, Bytes: int64(len(a.Content)), Links: a.Links}
+	head := inbox.Attachment{Inbox: o.Inbox, Letter: e, Index: index, Name: a.Filename, Modified: a.Modified}
+	var file content
+	var stream io.WriterTo
 	switch {
 	case parts != nil:
 		listed.Bytes, listed.Links = parts.Bytes(), nil
@@ -134,13 +128,16 @@ func (o *Opener) describe(e inbox.Entry, index int, a didcrypt.Attachment, parts
 			listed.Error = err.Error()
 			return listed, nil
 		}
-		return listed, inbox.Joined{Inbox: o.Inbox, Letter: e, Index: index, Name: a.Filename, Bytes: listed.Bytes, Content: parts}
+		file, stream = inbox.Joined{Attachment: head, Bytes: listed.Bytes, Content: parts}, parts
 	case a.Content != nil:
-		return listed, inline{a, index}
+		file, stream = inbox.Inline{Attachment: head, Content: a.Content}, bytes.NewReader(a.Content)
 	case len(a.Links) == 0:
 		listed.Error = "it is damaged"
 	}
-	return listed, nil
+	if file == nil || a.Format != didcrypt.FolderFormat {
+		return listed, file
+	}
+	return listed, &packed{zip: file, folder: inbox.Folder{Attachment: head, ZIP: stream}, ofContact: l.Contact != "", isAskedFor: o.AllFiles}
 }
 
 // countFile counts a stranger's file that is to be written, and reports whether it is within maxOfStrangers.

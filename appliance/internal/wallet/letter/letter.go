@@ -68,6 +68,9 @@ type Attachment struct {
 	Error     string   `json:"error,omitempty"` // why it is not saved
 	Content   []byte   `json:"-"`               // only with Opener.InMemory
 	Parts     *Parts   `json:"-"`               // stands in for Content if the file has come in parts, and none is missing
+
+	IsFolder    bool   `json:"folder,omitempty"`      // Path is an unpacked folder, and Bytes the size of its ZIP
+	NotUnpacked string `json:"notUnpacked,omitempty"` // why Path is the ZIP of a folder
 }
 
 // WriteJSON writes the letter as one line of JSON in ASCII.

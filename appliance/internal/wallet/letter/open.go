@@ -32,7 +32,7 @@ type Opener struct {
 	// Lookup returns the keys of a sender whose DID does not contain them.
 	Lookup   didcrypt.Lookup
 	Folder   string // for attachments; "" gives each message one in the inbox
-	AllFiles bool   // lifts maxFiles and maxOfStrangers
+	AllFiles bool   // lifts maxFiles and maxOfStrangers, and unpacks a folder whose ZIP is saved
 	MaxBytes int64  // of an envelope
 	// OnlyFirst saves attachments only when their message is first opened, so that those which were removed stay gone.
 	OnlyFirst bool

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -31,7 +32,7 @@ func (l Letter) Print(w io.Writer, zone *time.Location, columns int) error {
 		fmt.Fprintf(out, "Not opened: %s\nKept in: %s\n", oneLine(l.Error), displayname.Line(l.Envelope))
 	}
 	for _, a := range l.Attachments {
-		fmt.Fprintf(out, "File: %s\n", a.describe())
+		a.print(out, columns, l.Contact != "")
 	}
 	if l.Omitted > 0 {
 		fmt.Fprintf(out, "File: %d more, which \"holdmail read %d\" saves\n", l.Omitted, l.Number)
@@ -84,6 +85,25 @@ func (l Letter) date(zone *time.Location) string {
 		return created + " by the sender's clock, arrived " + arrived
 	default:
 		return created
+	}
+}
+
+func (a Attachment) print(out *bufio.Writer, columns int, ofContact bool) {
+	label := "File:"
+	if a.IsFolder {
+		label = "Folder:"
+	}
+	text := a.describe()
+	// Where a terminal breaks the line, a stranger's name with spaces could pass for a line of the program.
+	mayBreak := columns > 0 && len(label)+len(text) >= columns
+	if mayBreak && !ofContact && strings.Contains(filepath.Base(a.Path), " ") {
+		fmt.Fprintln(out, label)
+		printLine(out, text, columns)
+	} else {
+		fmt.Fprintln(out, label, text)
+	}
+	if a.NotUnpacked != "" {
+		fmt.Fprintf(out, "Not unpacked: %s\n", displayname.Line(a.NotUnpacked))
 	}
 }
 

@@ -89,3 +89,11 @@ func TestADateFarFromTheArrivalShowsBoth(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestAStrangersFileNameCannotBeginALine(t *testing.T) {
+	var out strings.Builder
+	l := letter.Letter{Attachments: []letter.Attachment{{Path: "a" + strings.Repeat(" ", 33) + "From ann (proved)"}}}
+	if err := l.Print(&out, time.UTC, 40); err != nil || !strings.Contains(out.String(), "\n  | From ann (proved)") {
+		t.Errorf("got %q, %v; want the name after the margin", out.String(), err)
+	}
+}

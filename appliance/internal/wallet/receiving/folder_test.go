@@ -1,0 +1,70 @@
+package receiving
+
+import (
+	"archive/zip"
+	"bytes"
+	"path/filepath"
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
+)
+
+// packedFolder returns the attachment for a folder with one empty file.
+func packedFolder(t *testing.T, file string) didcrypt.Attachment {
+	var packed bytes.Buffer
+	w := zip.NewWriter(&packed)
+	_, err := w.Create(file)
+	must(t, err)
+	must(t, w.Close())
+	return didcrypt.Attachment{Filename: "trip.zip", Format: didcrypt.FolderFormat, Content: packed.Bytes()}
+}
+
+func TestOnlyASafeFolderOfAContactIsUnpacked(t *testing.T) {
+	r := newReader(t)
+	ann, plain := r.meet("ann"), packedFolder(t, "a")
+	plain.Format = ""
+	r.get(ann, "safe", with(packedFolder(t, "a")))
+	r.get(ann, "unsafe", with(packedFolder(t, "../a")))
+	r.get(nil, "anonymous", with(packedFolder(t, "a")))
+	r.get(ann, "plain", with(plain))
+	for _, arguments := range []string{"", "--all", "1 2 3 4"} {
+		stdout, _ := r.read(t, arguments)
+		wantCount(t, stdout, "Folder: "+filepath.Join(r.mail(), "files", "1", "trip")+" (", 1)
+		wantCount(t, stdout, `Not unpacked: the name "../a" is not a path inside the folder`, 1)
+		wantCount(t, stdout, "Not unpacked: the sender is not a proved contact", 1)
+		wantCount(t, stdout, "Not unpacked", 2)
+		r.wantNames(t, "files/*/*", 4)
+		r.wantNames(t, "files/*/trip.zip", 3)
+		r.wantNames(t, "files/1/trip/a", 1)
+	}
+	r.delete(t, 1, 2, 3, 4)
+	r.wantEmpty(t)
+}
+
+func TestASavedZIPIsUnpackedOnlyByItsNumber(t *testing.T) {
+	r := newReader(t)
+	attachment := packedFolder(t, "a")
+	r.get(r.meet("ann"), "trip", with(attachment))
+	r.put("files/1/trip.zip", attachment.Content)
+	stdout, _ := r.read(t, "")
+	wantCount(t, stdout, `Not unpacked: "holdmail read 1" unpacks it`, 1)
+	r.read(t, "--all --json")
+	r.wantNames(t, "files/1/*", 1)
+	r.read(t, "1")
+	stdout, _ = r.read(t, "--all --json")
+	wantCount(t, stdout, `trip","folder":true`, 1)
+}
+
+func TestALatePartCompletesAFolder(t *testing.T) {
+	r := newReader(t)
+	parts, attachment := wallettest.InParts(t, r.DID(), "trip.zip", packedFolder(t, "a").Content, 50)
+	attachment.Format = didcrypt.FolderFormat
+	r.save(parts[1:]...)
+	r.get(r.meet("ann"), "trip", with(attachment))
+	r.read(t, "")
+	r.wantNames(t, "files/1/*", 0)
+	r.save(parts[0])
+	r.read(t, "")
+	r.wantNames(t, "files/1/trip/a", 1)
+}
