@@ -124,7 +124,7 @@ func checkInboxStranger(t *testing.T, b *tab) {
 	b.finds(t, widths, "8000,30")
 	b.finds(t, "document.querySelectorAll('a, b, i').length", "0")
 	b.do(t, "click", "#files button")
-	saved := filepath.Join(b.downloads, "_b_scan_ü.html")
+	saved := filepath.Join(b.downloads, "_b_scan ü.html")
 	eventually(t, time.Minute, func() (bool, string) {
 		got, err := os.ReadFile(saved)
 		return bytes.Equal(got, scan), fmt.Sprintf("the download has %d bytes, %v", len(got), err)
