@@ -152,6 +152,9 @@ func rightForm(err error) string {
 	}
 	switch line.Selected().Path() {
 	case "send":
+		if advice != "" {
+			advice += "; put the recipient before --attach"
+		}
 		advice += "; give one recipient, and put a name or a text with spaces in quotes"
 	case "reply":
 		advice += "; give one number, which holdmail read prints above the message, and put a text with spaces in quotes"

@@ -41,6 +41,7 @@ func TestTheErrorForASurplusArgumentShowsTheRightForm(t *testing.T) {
 	for line, want := range map[string]string{
 		"send ann --attach a b c":          "--attach a --attach b",
 		"send ann hi --attach=a b":         "--attach a --attach b",
+		"send --attach a b c ann":          "recipient before --attach",
 		"reply 1 two words":                "one number",
 		"send ann bob hi":                  "one recipient",
 		"read --relay https://a https://b": "--relay https://a --relay https://b",
