@@ -162,11 +162,15 @@ var notOnWindows = lazy.Regexp(`(?i)[<>:"\\|?*]|[. ](/|$)|(^|/)(con|prn|aux|nul|
 
 // CheckPortable returns the reason why some or all readers do not unpack these entries, or nil.
 func CheckPortable(entries []Entry) (onSome error) {
-	const maxNameBytes = 255
+	const maxNameBytes, headerBytes = 255, 56
+	directoryBytes := 128 << 10 // a reader's search for the directory counts too
 	seen := make(map[string]string, len(entries))
 	for _, e := range entries {
 		if err := CheckName(e.Path); err != nil {
 			return err
+		}
+		if directoryBytes += headerBytes + len(e.Path); directoryBytes > maxDirectoryBytes {
+			return errLargeDirectory
 		}
 		folded := strings.ToLower(norm.NFC.String(e.Path))
 		switch twin, hasTwin := seen[folded]; {

@@ -48,14 +48,14 @@ func TestListStopsAtTheLimits(t *testing.T) {
 func TestCheckPortable(t *testing.T) {
 	for names, want := range map[string]string{
 		"a,b/A,.git,console,Été 2026": "<nil>", "a,A": "one name", "é,e\u0301": "one name", "12:00": "Windows", "b/NUL": "Windows", "a.": "Windows",
-		strings.Repeat("é", 128): "too long", "a:b,Icon\r": "control character",
+		strings.Repeat("é", 128): "too long", "a:b,Icon\r": "control character", strings.Repeat("a", maxDirectoryBytes): "12 MiB",
 	} {
 		var entries []Entry
 		for name := range strings.SplitSeq(names, ",") {
 			entries = append(entries, Entry{Path: name})
 		}
 		if got := fmt.Sprint(CheckPortable(entries)); !strings.Contains(got, want) {
-			t.Errorf("%q: got %s, want %s", names, got, want)
+			t.Errorf("%.80q: got %.200s, want %s", names, got, want)
 		}
 	}
 }
