@@ -1,4 +1,4 @@
-// Takes the files that a sender drops or pastes, and reads and keeps their contents.
+// Takes the files and folders that a sender drops or pastes, and reads and keeps their contents.
 /* global isPhoto, applyPatches */
 /* exported takeDropsAndPastes, keepReadable, closeAllBut, readRange, readableFile, readerOf, patched */
 'use strict';
@@ -196,7 +196,29 @@ function patched(original, patches) {
 }
 
 /**
- * @param {(files: File[]) => void} add
+ * @param {FileSystemEntry} entry
+ * @returns {entry is FileSystemDirectoryEntry}
+ */
+function isFolder(entry) {
+  return entry.isDirectory;
+}
+
+/**
+ * Tells the folders of a drop or a paste from its files. That works only during the event.
+ * @param {DataTransfer} transfer
+ */
+function filesAndFoldersOf({ items }) {
+  const [files, folders] = [/** @type {File[]} */ ([]), /** @type {FileSystemDirectoryEntry[]} */ ([])];
+  for (const item of items) {
+    const [entry, file] = [item.webkitGetAsEntry(), item.getAsFile()];
+    if (entry && isFolder(entry)) folders.push(entry);
+    else if (file) files.push(file);
+  }
+  return { files, folders };
+}
+
+/**
+ * @param {(files: File[], folders: FileSystemDirectoryEntry[]) => void} add
  * @param {() => boolean} isLocked
  */
 function takeDropsAndPastes(add, isLocked) {
@@ -205,13 +227,17 @@ function takeDropsAndPastes(add, isLocked) {
       if (!event.dataTransfer?.types.includes('Files')) return;
       event.preventDefault(); // also while locked, or the browser would leave the draft to show the file
       event.dataTransfer.dropEffect = isLocked() ? 'none' : 'copy';
-      if (type === 'drop' && !isLocked()) add([...event.dataTransfer.files]);
+      if (type !== 'drop' || isLocked()) return;
+      const { files, folders } = filesAndFoldersOf(event.dataTransfer);
+      add(files, folders);
     });
   }
   addEventListener('paste', (event) => {
     const clipboard = event.clipboardData;
-    if (!clipboard?.files.length || clipboard.getData('text/plain') || isLocked()) return; // a spreadsheet adds a picture of its text
+    if (!clipboard?.files.length || isLocked()) return;
+    const { files, folders } = filesAndFoldersOf(clipboard);
+    if (folders.length === 0 && clipboard.getData('text/plain')) return; // a spreadsheet adds a picture of its text
     event.preventDefault();
-    add([...clipboard.files]);
+    add(files, folders);
   });
 }

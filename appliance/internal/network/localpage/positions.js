@@ -13,6 +13,8 @@
  * @property {File} [without] the original without its position, if it has one
  * @property {boolean} isUnchecked a position may be left
  * @property {boolean} isKept
+ *
+ * @typedef {{text: string, isWarning: boolean, choice?: [string, () => void]}} PositionNote
  */
 
 /** @type {Promise<unknown>} The checks run one after the other, so that a hundred files take little memory. */
@@ -20,15 +22,21 @@ let lastCheck = Promise.resolve();
 
 /** @param {Chosen} chosen */
 function checkPosition(chosen) {
-  const { original } = chosen;
-  const check = lastCheck.then(async () => {
-    const { patches, isUnchecked } = await scanForPositions(original, readerOf(original));
-    chosen.position = { without: patches.length > 0 ? patched(original, patches) : undefined, isUnchecked, isKept: false };
-  }).catch(() => { // as for lack of memory
-    chosen.position = { isUnchecked: true, isKept: false };
-  });
-  lastCheck = check;
-  return check;
+  lastCheck = lastCheck.then(async () => { chosen.position = await positionOf(chosen.original); });
+  return lastCheck;
+}
+
+/**
+ * @param {File} file
+ * @returns {Promise<Position>}
+ */
+async function positionOf(file) {
+  try {
+    const { patches, isUnchecked } = await scanForPositions(file, readerOf(file));
+    return { without: patches.length > 0 ? patched(file, patches) : undefined, isUnchecked, isKept: false };
+  } catch { // as for lack of memory
+    return { isUnchecked: true, isKept: false };
+  }
 }
 
 /** Waits until fileToSend is valid for all files so far. */
@@ -44,7 +52,7 @@ function fileToSend({ original, file, position }) {
 /**
  * Returns what a page says of a file's position, and the label and the effect of any button for it.
  * @param {Chosen} chosen
- * @returns {{text: string, isWarning: boolean, choice?: [string, () => void]} | undefined}
+ * @returns {PositionNote | undefined}
  */
 function positionNoteOf({ original, file, position }) {
   const removed = { text: 'The GPS position is removed.', isWarning: false };

@@ -278,8 +278,9 @@ func checkFormDrafts(t *testing.T, b *tab) {
 		many = append(many, savedAs(t, fmt.Sprintf("%0200d", i), noiseOf(500)))
 	}
 	b.write(t, s.link, "many", many...)
-	b.click(t, "#send", "can have 100 files")
-	b.click(t, "#attachments button")
+	b.sees(t, "#refused", "Nothing was added", "can have 100 files", "Zip them")
+	b.do(t, "choose", many[:100]...)
+	b.sees(t, "#attachments li:nth-child(100)", "99")
 	b.click(t, "#send", "too large") // because of their names
 	if n := len(s.deposits.all()); n != 0 {
 		t.Errorf("the page has posted %d times, want never", n)

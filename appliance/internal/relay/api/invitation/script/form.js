@@ -23,6 +23,7 @@ const ui = {
   text: byID('text', HTMLTextAreaElement),
   empty: byID('empty', HTMLElement),
   files: byID('files', HTMLInputElement),
+  refused: byID('refused', HTMLElement),
   size: byID('size', HTMLElement),
   attachments: byID('attachments', HTMLElement),
   shrinking: byID('shrinking', HTMLElement),
@@ -64,10 +65,10 @@ async function start() {
   });
   ui.form.addEventListener('input', draftChanged);
   ui.files.addEventListener('change', () => {
-    addFiles([...ui.files.files ?? []]);
+    takeChoice([...ui.files.files ?? []], []);
     ui.files.value = ''; // otherwise a file that was removed could not be chosen again
   });
-  takeDropsAndPastes(addFiles, () => ui.draft.disabled);
+  takeDropsAndPastes(takeChoice, () => ui.draft.disabled);
   ui.shrink.addEventListener('click', () => whileLocked(shrinkPhotos));
   addEventListener('beforeunload', (event) => {
     if (!isEmpty()) event.preventDefault();
@@ -124,11 +125,26 @@ function draftBytes() {
 }
 
 function draftChanged() {
-  ui.empty.textContent = '';
+  ui.empty.textContent = ui.refused.textContent = '';
   if (!transfer) { // the advice after a failed attempt stays while the sender follows it
     ui.status.replaceChildren();
   }
   showHints();
+}
+
+/**
+ * Adds the files unless they are too many, and says what it has left out.
+ * @param {File[]} files
+ * @param {FileSystemDirectoryEntry[]} folders
+ */
+function takeChoice(files, folders) {
+  const total = attachments.length + files.length;
+  addFiles(total > MAX_FILES ? [] : files);
+  if (total > MAX_FILES) {
+    ui.refused.append(`Nothing was added: one message can have ${MAX_FILES} files, and this one would have ${total}. Zip them, and add the ZIP file. `);
+  }
+  if (folders.length > 0) ui.refused.append('This form takes no folder. Zip ', namesOf(...folders), ', and add the ZIP file.');
+  if (ui.refused.hasChildNodes()) ui.refused.scrollIntoView({ block: 'nearest' });
 }
 
 /** @param {File[]} files */
@@ -193,11 +209,12 @@ async function whileLocked(work) {
   ui.send.focus({ preventScroll: true }); // a disabled field would drop the focus
   ui.send.setAttribute('aria-disabled', 'true');
   ui.draft.disabled = true;
+  ui.refused.textContent = '';
   try {
     await work();
   } catch (error) {
     if (error instanceof UnreadableFile) {
-      showStatus('bad', refusalTitle(), 'The file ', namesOf(error.file), ' cannot be read. It may be a folder, or have been moved or changed. Remove it here, and choose again.');
+      showStatus('bad', refusalTitle(), 'The file ', namesOf(error.file), ' cannot be read. It may have been moved or changed. Remove it here, and choose again. If it is a folder, zip it first.');
     } else {
       showStatus('bad', refusalTitle(), 'This browser could not encrypt it. Try fewer files, or another device.');
     }
@@ -235,12 +252,10 @@ function refusalTitle() {
 
 /** Returns what the sender must change before the draft can be sent, or ''. */
 function findFlaw() {
-  if (draftBytes() > MAX_BYTES) {
-    const otherwise = needsScreenshot() ? SCREENSHOT : 'Choose smaller files';
-    const remedy = largePhotos().length > 0 ? 'Make the photos smaller' : otherwise;
-    return `It is too large: the limit for one message is ${LIMIT}. ${remedy}, or send some files in another message.`;
-  }
-  return attachments.length > MAX_FILES ? `One message can have ${MAX_FILES} files. Remove some, and try again.` : '';
+  if (draftBytes() <= MAX_BYTES) return '';
+  const otherwise = needsScreenshot() ? SCREENSHOT : 'Choose smaller files';
+  const remedy = largePhotos().length > 0 ? 'Make the photos smaller' : otherwise;
+  return `It is too large: the limit for one message is ${LIMIT}. ${remedy}, or send some files in another message.`;
 }
 
 /**
@@ -376,7 +391,7 @@ function rowButton(label, name, change) {
 
 /**
  * Returns the only kind of element in which names of files may stand. A translator sends all other text to its server.
- * @param {...File} files
+ * @param {...{name: string}} files
  */
 function namesOf(...files) {
   const names = create('span', { id: `part-${++lastID}`, textContent: files.map(({ name }) => name).join(', ') });
