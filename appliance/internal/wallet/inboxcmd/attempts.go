@@ -29,20 +29,6 @@ var (
 	errInterrupted = errors.New("it was interrupted on its way from the browser")
 )
 
-// draft is a message for a contact, or else a reply to a message.
-type draft struct {
-	Contact string      `json:"contact,omitempty"`
-	ReplyTo string      `json:"replyTo,omitempty"`
-	Text    string      `json:"text"`
-	Files   []draftFile `json:"files"`
-}
-
-// draftFile describes a file. Its content follows in another call.
-type draftFile struct {
-	Name  string `json:"name"`
-	Bytes uint   `json:"bytes"`
-}
-
 // ticket is the result of prepare.
 type ticket struct {
 	Token   string `json:"token"`
@@ -109,17 +95,16 @@ func (s *server) prepare(d draft) (ticket, error) {
 }
 
 // plan gives an attempt its recipient and its submission.
-func (s *server) plan(a *attempt, d draft) (err error) {
+func (s *server) plan(a *attempt, d draft) error {
 	if s.flags.Offline {
 		return errOffline
 	}
-	content := sending.Draft{Text: d.Text}
-	if a.to, content.Thread, err = s.recipientOf(d); err != nil {
+	content, err := s.contentOf(d, &a.transfer)
+	if err != nil {
 		return err
 	}
-	for _, f := range d.Files {
-		size := int64(min(f.Bytes, sending.MaxDraftBytes+1)) // the sum must not overflow
-		content.AttachReader(f.Name, size, func() (io.ReadCloser, error) { return io.NopCloser(io.LimitReader(&a.transfer, size)), nil })
+	if a.to, content.Thread, err = s.recipientOf(d); err != nil {
+		return err
 	}
 	a.submission, err = s.writer.Prepare(s.ctx, a.to, content)
 	return err

@@ -42,7 +42,7 @@ func TestOldAttemptsAreForgottenAndSendNothingAgain(t *testing.T) {
 	}
 	done, unused := prepare(), prepare()
 	want(t, "the first submit", o.submit(done, nil).State, sent.Sent)
-	running := prepare(draftFile{"a", 20e6})
+	running := prepare(draftFile{"a", 20e6, 0})
 	body, files := io.Pipe()
 	defer files.Close()
 	go o.submit(running, body)
@@ -66,10 +66,14 @@ func TestOldAttemptsAreForgottenAndSendNothingAgain(t *testing.T) {
 func TestADraftIsRefusedBeforeAnyFileMoves(t *testing.T) {
 	o := newOwner(t)
 	o.meet("ben").hasForm.Store(true)
-	for _, files := range [][]draftFile{{{"a", 56e6}}, {{"a", math.MaxUint}, {"b", math.MaxUint}}} {
+	for reason, files := range map[string][]draftFile{
+		"the limit is 55 MB, because it has no more room for one sender": {{"a", 56e6, 0}},
+		"no relay takes more than 500 MB":                                {{"a", math.MaxUint, 0}, {"b", math.MaxUint, 0}},
+		"attach their folder instead":                                    make([]draftFile, 1001),
+	} {
 		got := wallettest.Ask[ticket](t, o.page, "prepare", draft{Contact: "ben", Files: files})
-		if !strings.HasSuffix(got.Refusal, "the limit is 55 MB, because it has no more room for one sender") {
-			t.Errorf("the refusal is %q, want the limit and its cause", got.Refusal)
+		if !strings.HasSuffix(got.Refusal, reason) {
+			t.Errorf("the refusal is %q, want %q at its end", got.Refusal, reason)
 		}
 		want(t, "token", o.awaitNotice(got.Refusal).Token, got.Token)
 	}
@@ -81,11 +85,11 @@ func TestAnInterruptedTransferLeavesNothing(t *testing.T) {
 		"broken":       func(_ *owner, _ string, files *io.PipeWriter) { files.CloseWithError(os.ErrClosed) },
 		"a short body": func(_ *owner, _ string, files *io.PipeWriter) { files.Close() },
 	} {
-		t.Run(name, func(t *testing.T) {
+		check := func(t *testing.T, d draft) {
 			o := newOwner(t)
 			ben := o.meet("ben")
 			ben.hasForm.Store(true)
-			token := wallettest.Ask[ticket](t, o.page, "prepare", draft{Contact: "ben", Files: []draftFile{{"a", 20e6}}}).Token
+			token := wallettest.Ask[ticket](t, o.page, "prepare", d).Token
 			body, files := io.Pipe()
 			defer files.Close()
 			go o.submit(token, body)
@@ -96,6 +100,10 @@ func TestAnInterruptedTransferLeavesNothing(t *testing.T) {
 			want(t, "outcome", o.end(token), sent.NotSent)
 			want(t, "files and messages", [2]int{o.outboxFiles("*"), len(ben.got)}, [2]int{})
 			want(t, "turns", o.turns(ben.DID(), 9), "")
+		}
+		t.Run(name+" of a file", func(t *testing.T) { check(t, draft{Contact: "ben", Files: []draftFile{{"a", 20e6, 0}}}) })
+		t.Run(name+" of a folder", func(t *testing.T) {
+			check(t, draft{Contact: "ben", Folders: []draftFolder{{Name: "f", Entries: []draftEntry{{Path: "a", Bytes: 20e6}}}}})
 		})
 	}
 }
@@ -126,7 +134,7 @@ func TestWithoutTheOutboxThePartsGoWithinSend(t *testing.T) {
 func TestEachTokenIsSentOnceWithAllItsFiles(t *testing.T) {
 	o := newOwner(t)
 	ben := o.meet("ben")
-	d := draft{Contact: "ben", Files: []draftFile{{"a", 1}, {"c", 1}}}
+	d := draft{Contact: "ben", Files: []draftFile{{"a", 1, 0}, {"c", 1, 0}}}
 	first, second := wallettest.Ask[ticket](t, o.page, "prepare", d), wallettest.Ask[ticket](t, o.page, "prepare", d)
 	for _, token := range []string{first.Token, first.Token, second.Token} {
 		want(t, "state", o.submit(token, strings.NewReader("bd")).State, sent.Sent)

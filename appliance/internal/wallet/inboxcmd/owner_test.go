@@ -228,7 +228,7 @@ func (o *owner) change(call string, ids ...string) {
 // send makes the calls of the page's Send.
 func (o *owner) send(d draft, files ...string) sent.State {
 	for i, content := range files {
-		d.Files = append(d.Files, draftFile{fmt.Sprint(i, ".jpg"), uint(len(content))})
+		d.Files = append(d.Files, draftFile{fmt.Sprint(i, ".jpg"), uint(len(content)), 0})
 	}
 	t := wallettest.Ask[ticket](o.t, o.page, "prepare", d)
 	if t.Refusal != "" {

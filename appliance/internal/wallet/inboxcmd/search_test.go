@@ -70,7 +70,7 @@ func TestASearchFindsTheOwnersMessagesToContacts(t *testing.T) {
 	o.get(o.meet("ben").key, "where is the key?")
 	want(t, "before the answer", o.list("key"), "where*")
 	text := "under the mat " + strings.Repeat("la ", maxWordBytes/3) + "is the key"
-	o.send(draft{Contact: "ben", Text: text, Files: []draftFile{{"map.pdf", 0}}})
+	o.send(draft{Contact: "ben", Text: text, Files: []draftFile{{"map.pdf", 0, 0}}})
 	want(t, "search", o.list("key"), "under where*")
 	want(t, "list", o.list(""), "where*")
 

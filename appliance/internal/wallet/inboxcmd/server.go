@@ -19,6 +19,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
 	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/folder"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/receiving"
@@ -35,7 +37,7 @@ var (
 // document returns the page with its script.
 func document() string {
 	var script []byte
-	for _, name := range []string{"server", "elements", "list", "files", "conversation", "attaching", "sending", "writing", "notices", "message", "reading", "inbox"} {
+	for _, name := range []string{"server", "elements", "list", "files", "conversation", "folders", "attaching", "sending", "writing", "notices", "message", "reading", "inbox"} {
 		part, _ := scripts.ReadFile("script/" + name + ".js") // the files are embedded
 		script = append(script, part...)
 	}
@@ -151,21 +153,30 @@ func hold[Out any](s *server, w http.ResponseWriter, do func() (Out, error), sen
 // state is all that the page keeps up to date.
 type state struct {
 	list
-	Fetch         fetchStatus  `json:"fetch"`
-	Notices       []pageNotice `json:"notices"`
-	Waiting       []backlog    `json:"waiting"`
-	Command       command      `json:"command"`
-	Offline       bool         `json:"offline"`
-	Link          string       `json:"link"`
-	MaxDraftBytes int          `json:"maxDraftBytes"`
-	ContactFlags  string       `json:"contactFlags"`
+	Fetch   fetchStatus  `json:"fetch"`
+	Notices []pageNotice `json:"notices"`
+	Waiting []backlog    `json:"waiting"`
+	Command command      `json:"command"`
+	Offline bool         `json:"offline"`
+	Link    string       `json:"link"`
+	draftLimits
+	ContactFlags string `json:"contactFlags"`
+}
+
+// draftLimits let the page refuse an attachment at once.
+type draftLimits struct {
+	MaxDraftBytes    int `json:"maxDraftBytes"`
+	MaxAttachments   int `json:"maxAttachments"`
+	MaxFolderEntries int `json:"maxFolderEntries"`
+	MaxFolderDepth   int `json:"maxFolderDepth"`
 }
 
 func (s *server) state(q listQuery) (state, error) {
 	fetch := s.fetches.current() // before the list, which then has all mail of a finished fetch
 	list, err := s.index.list(q)
+	limits := draftLimits{sending.MaxDraftBytes, didcrypt.MaxAttachments, folder.MaxEntries, folder.MaxLevels}
 	return state{list: list, Fetch: fetch, Notices: s.notices.all(), Waiting: s.waiting(list.Contacts), Command: s.command,
-		Offline: s.flags.Offline, Link: s.mailbox.Link(), MaxDraftBytes: sending.MaxDraftBytes, ContactFlags: s.mailbox.ContactFlags()}, err
+		Offline: s.flags.Offline, Link: s.mailbox.Link(), draftLimits: limits, ContactFlags: s.mailbox.ContactFlags()}, err
 }
 
 func (s *server) fetch(none) (none, error) {

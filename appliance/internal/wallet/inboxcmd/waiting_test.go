@@ -70,7 +70,7 @@ func TestARefusalNamesItsDraftAndTheLimitButNoSetting(t *testing.T) {
 	o := newOwner(t)
 	o.meet("ben").status.Store(http.StatusRequestEntityTooLarge)
 	const size = 3_100_000
-	token := wallettest.Ask[ticket](t, o.page, "prepare", draft{Contact: "ben", Files: []draftFile{{"a", size}}}).Token
+	token := wallettest.Ask[ticket](t, o.page, "prepare", draft{Contact: "ben", Files: []draftFile{{"a", size, 0}}}).Token
 	got := o.submit(token, strings.NewReader(strings.Repeat("x", size)))
 	if got.State != sent.NotSent || !strings.Contains(got.Reason, "2.9 MB") || strings.Contains(got.Reason, "_") {
 		t.Errorf("got %+v, want a refusal with the limit and without a setting", got)

@@ -52,7 +52,7 @@ func TestTheSameTextWaitsTwiceAndLeavesTheOutboxByItself(t *testing.T) {
 func TestADraftThatNeitherArrivesNorWaitsIsNotSent(t *testing.T) {
 	for reason, spoil := range map[string]func(*owner, *friend, *draft){
 		"too large": func(_ *owner, f *friend, _ *draft) { f.status.Store(http.StatusRequestEntityTooLarge) },
-		"16 MiB":    func(_ *owner, _ *friend, d *draft) { d.Files = []draftFile{{"a", sending.MaxWholeBytes - 1}} },
+		"16 MiB":    func(_ *owner, _ *friend, d *draft) { d.Files = []draftFile{{"a", sending.MaxWholeBytes - 1, 0}} },
 		"neither":   func(_ *owner, _ *friend, d *draft) { d.Contact = "nobody" },
 		"empty":     func(_ *owner, _ *friend, d *draft) { d.Text = " \n" },
 		"--offline": func(*owner, *friend, *draft) {},

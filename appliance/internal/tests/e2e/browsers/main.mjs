@@ -110,6 +110,14 @@ const tasks = {
 
   // The remaining tasks need Chromium, except resize without a scheme.
   throttle: (bytesPerSecond) => page.emulateNetworkConditions({ upload: Number(bytesPerSecond), download: -1, latency: 0 }),
+  // drop drops files and folders on the page, as a file manager does.
+  async drop(...files) {
+    const session = await page.createCDPSession();
+    for (const type of /** @type {const} */ (['dragEnter', 'dragOver', 'drop'])) {
+      await session.send('Input.dispatchDragEvent', { type, x: 20, y: 20, data: { items: [], files, dragOperationsMask: 1 } });
+    }
+    await session.detach();
+  },
   // renderer returns the id of the page's process, which only a trace names.
   async renderer() {
     await page.tracing.start({ categories: ['blink.user_timing'] });

@@ -1,7 +1,7 @@
-// Keeps the files of a draft, and makes smaller copies of its photos. It calls nobody.
-/* global element, size, button, pictureOf, withinBudget, MAX_SHOWN_PIXELS, keepReadable, readableFile, isPhoto, isCanvasFaithful, shrink, state,
-  checkPosition, positionNoteOf, writingUI, keptDrafts, changeDraft, showDraft */
-/* exported attachFiles, shrinkPhotos, uploadOf */
+// Keeps the files and folders of a draft, and makes smaller copies of its photos. It calls nobody.
+/* global element, count, size, button, pictureOf, withinBudget, MAX_SHOWN_PIXELS, keepReadable, readableFile, isPhoto, isCanvasFaithful, shrink, state,
+  checkPosition, positionNoteOf, DroppedFolder, reasonOf, writingUI, attachmentsOf, keptDrafts, changeDraft, showDraft, warnOfDraft */
+/* exported attachAll, shrinkPhotos, uploadOf, folderItemOf */
 'use strict';
 
 /**
@@ -17,22 +17,85 @@ const PHOTO_BYTES = 500_000; // by default, five fit into a message
 const MAX_THUMBNAIL_BYTES = 16 << 20;
 
 /**
- * @param {string} text
- * @param {File[]} files
+ * Reports whether a draft can fit with more files. A photo does not count yet, because a smaller copy may replace it.
+ * @param {Draft} draft
+ * @param {...File} more
  */
-function isWithinLimit(text, files) {
-  return files.reduce((sum, file) => sum + file.size, new Blob([text]).size) <= state.maxDraftBytes;
+function isWithinLimit({ text, files, folders }, ...more) {
+  const counted = [...files.map(({ file }) => file), ...more].filter((file) => !isPhoto(file));
+  return [new Blob([text]), ...counted, ...folders].reduce((sum, part) => sum + part.size, 0) <= state.maxDraftBytes;
+}
+
+function sizeLimitText() {
+  return `No message can have more than ${state.maxDraftBytes / 1e6} MB.`;
 }
 
 /**
- * Attaches the files that can fit. A photo does not count yet, because a smaller copy may replace it.
+ * Attaches what the owner has chosen, unless it is too many.
+ * @param {Draft} draft
+ * @param {File[]} files
+ * @param {FileSystemDirectoryEntry[]} folders
+ */
+function attachAll(draft, files, folders) {
+  const total = attachmentsOf(draft).length + files.length + folders.length;
+  if (total > state.maxAttachments) {
+    const limit = `one message can have ${count(state.maxAttachments, 'attachment')}, and this one would have ${total.toLocaleString('en')}`;
+    changeDraft(draft, 'failed', `Nothing was attached: ${limit}. Drop their folder instead, which counts as one.`);
+    return;
+  }
+  for (const root of folders) attachFolder(draft, new DroppedFolder(root));
+  attachFiles(draft, files);
+}
+
+/**
+ * Shows a folder at once, and takes it out again if it cannot be sent.
+ * @param {Draft} draft
+ * @param {DroppedFolder} folder
+ */
+async function attachFolder(draft, folder) {
+  draft.folders.push(folder);
+  try {
+    await folder.read(() => {
+      if (!isWithinLimit(draft)) throw new Error(`it is too large, with ${Math.ceil(folder.size / 1e6)} MB. ${sizeLimitText()}`);
+      showDraft();
+    });
+  } catch (error) {
+    if (!draft.folders.includes(folder)) return; // the owner has removed it
+    removeFolder(draft, folder);
+    if (draft.state !== 'sending') refuseFolder(draft, reasonOf(error)); // Send fails with the same reason
+  }
+  showDraft();
+}
+
+/**
+ * Keeps an earlier refusal in sight, because one drop may bring several.
+ * @param {Draft} draft
+ * @param {string} reason
+ */
+function refuseFolder(draft, reason) {
+  const earlier = draft.state === 'failed' ? `${draft.outcome} ` : '';
+  changeDraft(draft, draft.state === 'shrinking' ? 'shrinking' : 'failed', earlier + reason);
+  warnOfDraft(draft, `has changed. ${reason}`);
+}
+
+/**
+ * @param {Draft} draft
+ * @param {DroppedFolder} folder
+ */
+function removeFolder(draft, folder) {
+  draft.folders = draft.folders.filter((other) => other !== folder);
+  folder.discard();
+}
+
+/**
+ * Attaches the files that can fit.
  * @param {Draft} draft
  * @param {File[]} chosen
  */
 async function attachFiles(draft, chosen) {
   const refused = [];
   for (const file of chosen) {
-    if (!isWithinLimit(draft.text, [...draft.files.map((upload) => upload.file), file].filter((other) => !isPhoto(other)))) {
+    if (!isWithinLimit(draft, file)) {
       refused.push(file.name);
       continue;
     }
@@ -41,7 +104,7 @@ async function attachFiles(draft, chosen) {
     draft.files.push(upload);
     checkPosition(upload).then(showDraft);
   }
-  if (refused.length > 0) changeDraft(draft, 'failed', `Too large, so not attached: ${refused.join(', ')}. No message can have more than ${state.maxDraftBytes / 1e6} MB.`);
+  if (refused.length > 0) changeDraft(draft, 'failed', `Too large, so not attached: ${refused.join(', ')}. ${sizeLimitText()}`);
   else changeDraft(draft, 'editing');
   const large = draft.files.filter(({ file }) => chosen.includes(file) && isPhoto(file) && file.size > PHOTO_BYTES);
   if (large.length === 0 || !await isCanvasFaithful()) return;
@@ -79,24 +142,55 @@ function replaceFile(upload, file) {
 }
 
 /**
+ * Returns a button that changes an attachment.
+ * @param {Draft} draft
+ * @param {string} name of the attachment
+ * @param {string} label
+ * @param {() => void} change
+ */
+function actionOf(draft, name, label, change) {
+  return Object.assign(button(label, () => {
+    writingUI.attach.focus(); // the button is about to go
+    change();
+    changeDraft(draft, 'editing');
+  }), { ariaLabel: `${label} ${name}` });
+}
+
+/**
+ * @param {Draft} draft
+ * @param {string} name of the attachment
+ * @param {PositionNote} note
+ */
+function noteElementsOf(draft, name, { text, isWarning, choice }) {
+  const paragraph = element('p', { className: isWarning ? 'quiet position warning' : 'quiet position' }, text);
+  return choice ? [paragraph, actionOf(draft, name, ...choice)] : [paragraph];
+}
+
+/**
+ * @param {Draft} draft
+ * @param {DroppedFolder} folder
+ */
+function folderItemOf(draft, folder) {
+  const { name, stage } = folder;
+  const summary = stage === 'listing' ? 'Reading the folder…' : `Folder with ${count(folder.fileCount, 'file')}, ${size(folder.size)}`;
+  const names = element('div', { className: 'file-name grow' }, element('bdi', {}, name), element('p', { className: 'quiet' }, summary));
+  return element('li', {}, element('div', { className: 'line' }, names, actionOf(draft, name, 'Remove', () => removeFolder(draft, folder))),
+    ...folder.positionNotes().flatMap((note) => noteElementsOf(draft, name, note)));
+}
+
+/**
  * @param {Draft} draft
  * @param {Upload} upload
  */
 function uploadOf(draft, upload) {
   const { file, original } = upload;
-  const action = (/** @type {string} */ label, /** @type {() => void} */ change) => Object.assign(button(label, () => {
-    writingUI.attach.focus(); // the button is about to go
-    change();
-    changeDraft(draft, 'editing');
-  }), { ariaLabel: `${label} ${file.name}` });
   const names = element('div', { className: 'file-name grow' }, element('bdi', {}, file.name),
     element('p', { className: 'quiet' }, size(file.size), file === original ? '' : `, was ${size(original.size)}`));
   const item = element('li', {}, element('div', { className: 'line' }, names,
-    file === original ? '' : action('Use the original', () => replaceFile(upload, original)),
-    action('Remove', () => { draft.files = draft.files.filter((other) => other !== upload); })));
+    file === original ? '' : actionOf(draft, file.name, 'Use the original', () => replaceFile(upload, original)),
+    actionOf(draft, file.name, 'Remove', () => { draft.files = draft.files.filter((other) => other !== upload); })));
   const note = positionNoteOf(upload);
-  if (note) item.append(element('p', { className: note.isWarning ? 'quiet position warning' : 'quiet position' }, note.text));
-  if (note?.choice) item.append(action(...note.choice));
+  if (note) item.append(...noteElementsOf(draft, file.name, note));
   if (/^image\/(jpeg|png|gif|webp)$/.test(file.type) && file.size <= MAX_THUMBNAIL_BYTES) {
     readableFile(file).then((content) => pictureOf(content, file.type, file.name))
       .then((image) => item.append(withinBudget(image, { pixels: MAX_SHOWN_PIXELS })), () => {}); // the file can be sent all the same

@@ -84,9 +84,10 @@ async function followLink() {
  * Shows a draft whose message the page can no longer open.
  * @param {Draft} draft
  */
-function strandedDraftOf({ name, text, files }) {
+function strandedDraftOf({ name, text, files, folders }) {
   return element('li', { className: 'box' }, element('strong', {}, 'Draft for ', element('bdi', {}, name)), textOf(text),
-    ...files.map(({ original }) => element('p', { className: 'quiet file-name' }, `File: ${original.name}`)));
+    ...files.map(({ original }) => element('p', { className: 'quiet file-name' }, `File: ${original.name}`)),
+    ...folders.map((folder) => element('p', { className: 'quiet file-name' }, `Folder: ${folder.name}`)));
 }
 
 function refresh() {

@@ -1,5 +1,6 @@
 // Hands a draft to the command, and never repeats it without the owner's consent.
-/* global readRange, readableFile, UnreadableFile, positionsChecked, fileToSend, Refusal, ask, submit, reasonOf, refresh, keptDrafts, changeDraft, showDraft, warnOfDraft */
+/* global readRange, readableFile, UnreadableFile, positionsChecked, fileToSend, Refusal, ask, submit, reasonOf, refresh,
+  attachmentsOf, keptDrafts, changeDraft, showDraft, warnOfDraft */
 /* exported sendDraft, clearUpDoubts */
 'use strict';
 
@@ -26,12 +27,13 @@ const SLOW_MILLISECONDS = 5000; // after which a text gets a button to stop it
 async function sendDraft(draft, recipient) {
   const transfer = { fraction: 0, stop: new AbortController() };
   const { signal } = transfer.stop;
+  const { folders } = draft; // if one of them is refused meanwhile, the message must not go without it
   changeDraft(draft, 'sending', 'Sending…');
   try {
     if (await isDue(draft)) {
       const offerStop = () => changeDraft(draft, 'sending', 'Sending…', { transfer });
-      const slow = setTimeout(offerStop, draft.files.length > 0 ? 0 : SLOW_MILLISECONDS);
-      await makeAttempt(draft, recipient, transfer).finally(() => clearTimeout(slow));
+      const slow = setTimeout(offerStop, attachmentsOf(draft).length > 0 ? 0 : SLOW_MILLISECONDS);
+      await makeAttempt(draft, folders, recipient, transfer).finally(() => clearTimeout(slow));
     }
   } catch (error) {
     const reason = error instanceof UnreadableFile ? unreadableText(error.file) : reasonOf(error);
@@ -43,8 +45,8 @@ async function sendDraft(draft, recipient) {
 }
 
 /** @param {Draft} draft */
-function fingerprintOf({ text, files }) {
-  return JSON.stringify([text, ...files.map(({ id, position }) => [id, position?.isKept])]);
+function fingerprintOf({ text, files, folders }) {
+  return JSON.stringify([text, files.map(({ id, position }) => [id, position?.isKept]), folders.map(({ id, keepsPositions }) => [id, keepsPositions])]);
 }
 
 /**
@@ -89,22 +91,23 @@ function clearUpDoubts() {
 /**
  * Gives the draft the outcome of a new attempt. It throws only if nothing has gone out.
  * @param {Draft} draft
+ * @param {DroppedFolder[]} dropped
  * @param {Recipient} recipient
  * @param {Transfer} transfer
  */
-async function makeAttempt(draft, recipient, transfer) {
+async function makeAttempt(draft, dropped, recipient, transfer) {
   const { signal } = transfer.stop;
-  await positionsChecked();
-  const contents = await Promise.all(draft.files.map((upload) => readable(fileToSend(upload))));
-  const files = contents.map(({ name, size }) => ({ name, bytes: size }));
-  const { token, refusal } = await ask('prepare', { ...recipient, text: draft.text, files }, signal);
+  const [files, folders] = await Promise.all([filesToSend(draft), Promise.all(dropped.map((folder) => folder.toSend(signal)))]);
+  const listings = { files: files.map(({ listing }) => listing), folders: folders.map(({ listing }) => listing) };
+  const { token, refusal } = await ask('prepare', { ...recipient, text: draft.text, ...listings }, signal);
   draft.token = token;
   const attempt = { token, content: fingerprintOf(draft) };
   if (refusal) {
     takeOutcome(draft, attempt, { state: 'not sent', reason: refusal });
     return;
   }
-  const outcome = await submit(token, new Blob(contents), signal, (fraction) => {
+  const body = new Blob([...files, ...folders].flatMap(({ contents }) => contents));
+  const outcome = await submit(token, body, signal, (fraction) => {
     transfer.fraction = fraction;
     showDraft();
   }).catch((error) => {
@@ -122,6 +125,18 @@ async function makeAttempt(draft, recipient, transfer) {
 }
 
 /**
+ * Returns each file as the call prepare takes it, with its content.
+ * @param {Draft} draft
+ */
+async function filesToSend({ files }) {
+  await positionsChecked();
+  return Promise.all(files.map(async (upload) => {
+    const file = await readable(fileToSend(upload));
+    return { listing: { name: file.name, bytes: file.size, modified: upload.original.lastModified }, contents: [file] };
+  }));
+}
+
+/**
  * Returns what the browser can read of a file. An empty one may be a folder, which only a read shows.
  * @param {File} file
  */
@@ -132,7 +147,7 @@ async function readable(file) {
 
 /** @param {File} file */
 function unreadableText({ name }) {
-  return `${name} cannot be read. It may be a folder, or have been moved or changed. Remove it here, and choose again.`;
+  return `${name} cannot be read. It may have been moved or changed. Remove it here, and choose again. If it is a folder, drop it here.`;
 }
 
 /**
@@ -151,7 +166,7 @@ function takeOutcome(draft, attempt, { state, reason }) {
   if (attempt.hasGone || draft.unconfirmed === attempt) draft.unconfirmed = undefined;
   draft.banner?.remove(); // the command has its own notice for a failure
   if (state === 'not sent') changeDraft(draft, 'refused', `Not sent: ${reason}`);
-  else if (state === 'waiting') changeDraft(draft, 'editing', '', { text: '', files: [] }); // the state shows what waits
-  else changeDraft(draft, 'sent', 'Sent. The recipient\'s relay has your message.', { text: '', files: [] });
+  else if (state === 'waiting') changeDraft(draft, 'editing', '', { text: '', files: [], folders: [] }); // the state shows what waits
+  else changeDraft(draft, 'sent', 'Sent. The recipient\'s relay has your message.', { text: '', files: [], folders: [] });
   return true;
 }

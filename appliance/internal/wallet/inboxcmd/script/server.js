@@ -20,7 +20,10 @@
  * @typedef {{rows: Row[], matches: number, left: number, total: number, unread: number, open: Row | null, openGone: boolean,
  *   contacts: {name: string, did: string}[], version: number, problem: string,
  *   fetch: {pending: number, bytes: number, succeeded?: string, failed: boolean}, notices: Notice[], waiting: Backlog[],
- *   command: {version: string, run: string}, offline: boolean, link: string, maxDraftBytes: number, contactFlags: string}} State
+ *   command: {version: string, run: string}, offline: boolean, link: string, maxDraftBytes: number, maxAttachments: number,
+ *   maxFolderEntries: number, maxFolderDepth: number, contactFlags: string}} State
+ * @typedef {{name: string, bytes: number, modified: number}} DraftFile
+ * @typedef {{name: string, modified: number, entries: {path: string, isFolder: boolean, bytes: number, modified: number}[]}} DraftFolder
  *
  * @typedef {object} Calls The argument and the result of each call.
  * @property {[{search: string, onlyNew: boolean, count: number, open: string}, State]} state
@@ -33,7 +36,7 @@
  * @property {[string[], TurnText[]]} texts
  * @property {[string[], boolean]} mark
  * @property {[string[], boolean]} delete
- * @property {[{contact?: string, replyTo?: string, text: string, files: {name: string, bytes: number}[]}, {token: string, refusal: string}]} prepare
+ * @property {[{contact?: string, replyTo?: string, text: string, files: DraftFile[], folders: DraftFolder[]}, {token: string, refusal: string}]} prepare
  * @property {[string, Outcome]} end
  * @property {[{id: string, to: string}, {}]} cancel
  * @property {[{id: string, name: string}, {}]} name

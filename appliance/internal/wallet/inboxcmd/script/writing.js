@@ -1,6 +1,6 @@
 // Runs the box for a reply or a new message. Drafts exist only in the memory of this tab.
-/* global element, part, setText, showItems, takeDropsAndPastes, closeAllBut, attachFiles, largePhotosOf, shrinkPhotos,
-  uploadOf, sendDraft, refresh */
+/* global element, part, setText, showItems, takeDropsAndPastes, closeAllBut, attachAll, largePhotosOf, shrinkPhotos,
+  uploadOf, folderItemOf, DroppedFolder, sendDraft, refresh */
 /* exported startWriting, writeTo, hideWriting, moveDraft, draftInSight, clearFailuresOfLink, changeDraft */
 'use strict';
 
@@ -11,6 +11,7 @@
  * @property {string} name of the recipient
  * @property {string} text
  * @property {Upload[]} files
+ * @property {DroppedFolder[]} folders
  * @property {'editing' | 'shrinking' | 'sending' | 'sent' | 'refused' | 'failed'} state 'refused' is an outcome from the command, and
  *   'failed' is any other failure.
  * @property {string} outcome explains the state
@@ -61,11 +62,10 @@ function startWriting() {
     event.preventDefault();
     if (!event.repeat) writingUI.form.requestSubmit();
   });
-  const attach = (/** @type {File[]} */ files) => writing && attachFiles(writing.draft, files);
   takeDropsAndPastes(attach, isLocked);
   writingUI.attach.addEventListener('click', () => writingUI.chooser.click());
   writingUI.chooser.addEventListener('change', () => {
-    attach([...writingUI.chooser.files ?? []]);
+    attach([...writingUI.chooser.files ?? []], []);
     writingUI.chooser.value = '';
   });
   part('shrink', HTMLButtonElement).addEventListener('click', () => {
@@ -81,9 +81,22 @@ function startWriting() {
   });
 }
 
+/**
+ * @param {File[]} files
+ * @param {FileSystemDirectoryEntry[]} folders
+ */
+function attach(files, folders) {
+  if (writing) attachAll(writing.draft, files, folders);
+}
+
 /** @param {Draft} draft */
-function hasContent({ text, files }) {
-  return text.trim() !== '' || files.length > 0;
+function attachmentsOf({ files, folders }) {
+  return [...files, ...folders];
+}
+
+/** @param {Draft} draft */
+function hasContent(draft) {
+  return draft.text.trim() !== '' || attachmentsOf(draft).length > 0;
 }
 
 function keptDrafts() {
@@ -117,7 +130,7 @@ function changeDraft(draft, state, outcome = '', changes = {}) {
  * @param {string} [replyTo] the id of a message
  */
 function writeTo(did, name, replyTo) {
-  const draft = drafts.get(did) ?? { name, text: '', files: [], state: 'editing', outcome: '' };
+  const draft = drafts.get(did) ?? { name, text: '', files: [], folders: [], state: 'editing', outcome: '' };
   draft.banner?.remove();
   if (draft.state === 'refused' && draft !== writing?.draft) refresh(); // the command's notice goes too
   draft.name = name;
@@ -137,6 +150,7 @@ function moveDraft(from, to) {
   const draft = drafts.get(from);
   if (from === to || !draft || !hasContent(draft)) return;
   draft.files.push(...drafts.get(to)?.files ?? []);
+  draft.folders.push(...drafts.get(to)?.folders ?? []);
   draft.text = [draft.text, drafts.get(to)?.text].filter(Boolean).join('\n');
   drafts.set(to, draft).delete(from);
 }
@@ -159,12 +173,12 @@ function showDraft() {
   const { draft } = writing;
   if (draft !== draftOfBox || draft.text !== writingUI.text.value) renewBox(draft);
   writingUI.growing.dataset.text = draft.text.slice(0, MAX_GROWING_LENGTH);
-  showItems(writingUI.files, draft.files, (upload) => uploadOf(draft, upload));
+  showItems(writingUI.files, attachmentsOf(draft), (item) => item instanceof DroppedFolder ? folderItemOf(draft, item) : uploadOf(draft, item));
   writingUI.shrinking.hidden = largePhotosOf(draft).length === 0;
   writingUI.text.readOnly = writingUI.attached.disabled = writingUI.attach.disabled = writingUI.chooser.disabled = isLocked();
   writingUI.send.ariaDisabled = String(isLocked());
   writingUI.transfer.hidden = !draft.transfer;
-  writingUI.bar.hidden = draft.files.length === 0;
+  writingUI.bar.hidden = attachmentsOf(draft).length === 0;
   writingUI.bar.value = draft.transfer?.fraction ?? 0;
   const doubt = hasContent(draft) && !isLocked() ? doubtOf(draft) : '';
   writingUI.outcome.classList.toggle('good', draft.state === 'sent');
