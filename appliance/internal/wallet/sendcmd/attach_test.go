@@ -120,7 +120,8 @@ func TestStandardInputIsAttachedUnderItsName(t *testing.T) {
 }
 
 func TestTheWaitForAPipeEndsWithTheCommand(t *testing.T) {
-	r, _ := pipeWith(t, "half")
+	r, w := pipeWith(t, "half")
+	defer w.Close() // on Windows, closing r may wait for its read
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := copyInput(ctx, io.Discard, r); !errors.Is(err, context.Canceled) {
