@@ -47,7 +47,11 @@ func TestRootLeavesAWalletToItsOwner(t *testing.T) {
 	f.ann.giveHome(t)
 	f.ann.at(t, f.relay.URL).must(t, "contact", "add", "bob", string(f.bob.DID))
 	f.bob.must(t, "contact", "add", "ann", string(f.ann.DID))
-	f.bob.must(t, "send", "ann", "a file", "--attach", f.bob.path("contacts"))
+	folder := t.TempDir()
+	if err := cmp.Or(os.Mkdir(filepath.Join(folder, "bin"), 0o700), os.WriteFile(filepath.Join(folder, "bin", "run"), nil, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	f.bob.must(t, "send", "ann", "a file", "--attach", f.bob.path("contacts"), "--attach", folder)
 	atTerminal(t, f.ann.command("fetch"))
 	f.door.set(doorBlocked)
 	f.ann.interrupted(t, f.door, syscall.SIGKILL, toBob("killed")...)
