@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -88,10 +89,19 @@ func (h host) State(ctx context.Context) (s state, err error) {
 	s.nightly, _ = recovery.ReadNightly() // setup --backups reports a damaged file
 	s.freeBytes = -1                      // unknown
 	s.is32Bit = strconv.IntSize == 32
-	if free, limited, _ := boltfile.FreeAt(s.DataFolder); s.Engine == "bolt" && limited {
+	if free, limited := freeFor(s.DataFolder); s.Engine == "bolt" && limited {
 		s.freeBytes = free
 	}
 	return s, nil
+}
+
+// freeFor is like boltfile.FreeAt for a folder that may not exist yet.
+func freeFor(folder string) (bytes int64, limited bool) {
+	bytes, limited, err := boltfile.FreeAt(folder)
+	if parent := filepath.Dir(folder); errors.Is(err, fs.ErrNotExist) && parent != folder {
+		return freeFor(parent)
+	}
+	return bytes, limited
 }
 
 // readOwners returns an empty list if the file is missing.
