@@ -99,6 +99,20 @@ func (d *Draft) Describe(format string, modified time.Time) {
 	f.format, f.modified = format, modified
 }
 
+const (
+	timeBytes     = 50 // at least what the time of one file adds to an envelope, also behind a mediator
+	maxTimesBytes = timeBytes * didcrypt.MaxAttachments
+)
+
+func (d Draft) countTimes() (count int64) {
+	for _, f := range d.files {
+		if !f.modified.IsZero() {
+			count++
+		}
+	}
+	return count
+}
+
 func (d Draft) removeTimes() {
 	for i := range d.files {
 		d.files[i].modified = time.Time{}

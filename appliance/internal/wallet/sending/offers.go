@@ -54,7 +54,9 @@ func (p *parcel) shapeAt(ctx context.Context, route did.Route) (shape, error) {
 	switch {
 	case p.draft.isLarge():
 	case err == nil:
-		r.takesWhole = cmp.Or(int64(len(p.envelope)), p.draft.leastEnvelope()) <= offer.UploadLimit
+		excess := cmp.Or(int64(len(p.envelope)), p.draft.leastEnvelope()) - offer.UploadLimit
+		mayFitWithoutTimes := p.envelope != nil && excess <= maxTimesBytes
+		r.takesWhole = excess <= 0 || (mayFitWithoutTimes && checkRoom(offer, route, p.messageBytes()) != nil)
 	case isUnfit(err), errors.Is(err, transport.ErrSilent), p.isLastTry():
 		r.takesWhole = true
 	default: // an agent may fail every request but a post

@@ -158,12 +158,16 @@ func (p *parcel) checkLength() error {
 	return err
 }
 
-// post makes one try. A whole envelope that its relay does not take goes in parts instead.
+// post makes one try. A whole envelope that its relay does not take goes in parts instead, or else without the
+// times of its files, if only they make it too long.
 func (p *parcel) post(ctx context.Context) try {
 	if p.letter.Upload != nil {
 		return p.upload(ctx)
 	}
 	t, next := p.postWhole(ctx)
+	if next != inParts && p.repackWithoutTimes(ctx, t.err) {
+		t, next = p.postWhole(ctx)
+	}
 	if next != inParts {
 		return t
 	}

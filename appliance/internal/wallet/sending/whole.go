@@ -85,18 +85,42 @@ func (p *parcel) canSplit() bool { return p.letter.Whole != nil || p.draft.fileB
 // split replaces the whole envelope with a letter in parts. That names the envelope, which may have arrived unconfirmed,
 // so that a reader with both shows the message once.
 func (p *parcel) split(ctx context.Context) error {
-	if !p.isPacked && p.letter.Whole != nil {
-		m, err := p.reopen()
-		if err != nil {
-			return fmt.Errorf("it cannot be opened in the outbox: %w", err)
-		}
-		p.draft = draftOf(m)
+	if err := p.loadDraft(); err != nil {
+		return err
 	}
 	p.draft.earlier = p.envelope
 	if err := p.checkLetter(); err != nil {
 		return err
 	}
 	return p.repack(ctx, inParts)
+}
+
+// repackWithoutTimes replaces the whole envelope if it is refused for good, and may fit without the times of its files. It
+// reports whether it has done so.
+func (p *parcel) repackWithoutTimes(ctx context.Context, refusal error) bool {
+	f := transport.FailureIn(refusal)
+	isNearMiss := f.TooLarge && !cli.IsTemporary(refusal) && f.Excess <= maxTimesBytes
+	if !isNearMiss || p.loadDraft() != nil {
+		return false
+	}
+	if times := p.draft.countTimes(); times == 0 || f.Excess > times*timeBytes {
+		return false
+	}
+	p.draft.removeTimes()
+	return p.repack(ctx, whole) == nil
+}
+
+// loadDraft takes the draft from a whole envelope that an earlier command has made.
+func (p *parcel) loadDraft() error {
+	if p.isPacked || p.letter.Whole == nil {
+		return nil
+	}
+	m, err := p.reopen()
+	if err != nil {
+		return fmt.Errorf("it cannot be opened in the outbox: %w", err)
+	}
+	p.draft = draftOf(m)
+	return nil
 }
 
 // wholeWith returns what reopen needs of the draft's envelope. It returns nil if the envelope has no files inside, or if

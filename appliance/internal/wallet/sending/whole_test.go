@@ -2,6 +2,7 @@ package sending
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"os"
 	"strings"
@@ -286,5 +287,43 @@ func TestTheOutboxHasNoKeyInTheClear(t *testing.T) {
 	other.Identity = u.owner
 	if _, err := other.reopen(); err == nil || !strings.Contains(err.Error(), "other keys") {
 		t.Errorf("another identity gets the error %v, want one about its keys", err)
+	}
+}
+
+func TestAMessageThatFitsOnlyWithoutItsTimesGoesWithoutThem(t *testing.T) {
+	for name, tt := range map[string]struct {
+		excess    int64
+		hasWaited bool
+		requests  string
+	}{"at once": {60, false, "wgw"}, "from the outbox": {60, true, "wgw"}, "too large anyway": {500, false, "wg"}} {
+		t.Run(name, func(t *testing.T) {
+			u, d := newUploading(t, 1), draftWith("hi", 10, 20)
+			d.files[0].modified, d.files[1].modified = time.Unix(1.6e9, 0), time.Unix(1.7e9, 0)
+			u.offer = `{"uploadLimit":5242880,"room":0}`
+			send := func() error { return u.send(t, d) }
+			if tt.hasWaited {
+				u.answerAll(relayOff)
+				wallettest.WantTemporary(t, send(), true)
+				u.take()
+				send = func() error { return u.sendWaiting(t) }
+			}
+			var limit int64
+			u.answerWith(func(q request) answer {
+				if q.kind == 'w' && limit == 0 {
+					limit = q.ContentLength - tt.excess
+				}
+				if q.ContentLength <= limit {
+					return answer{}
+				}
+				return answer{status: http.StatusRequestEntityTooLarge, header: fmt.Sprintf("Holdmail-Refused-By: upload=%d", limit)}
+			})
+			if tt.requests == "wg" {
+				wallettest.WantError(t, send(), "too large")
+				u.want(t, tt.requests)
+				return
+			}
+			wallettest.WantError(t, send(), "")
+			u.want(t, tt.requests, d)
+		})
 	}
 }

@@ -21,6 +21,16 @@ type messageSize struct {
 	unwrapped int64 // without the forwards for mediators; 0 means the same
 }
 
+// excess returns by how much the message exceeds the limit that a refusal names, or else a usual limit.
+func (m messageSize) excess(refused *client.Error) int64 {
+	for _, limit := range []int64{refused.LimitBytes, usualUploadLimit, usualProxyLimit} {
+		if limit > 0 && limit < m.posted+overhead {
+			return m.posted - limit
+		}
+	}
+	return m.posted
+}
+
 // whatFits tells the sender of a message that is too large how large its files may be, and which setting decides that.
 func (m messageSize) whatFits(refused *client.Error) string {
 	named := refused.LimitBytes > 0 && refused.LimitBytes < m.posted+overhead // a larger limit cannot be the cause

@@ -28,7 +28,9 @@ type Failure struct {
 	RateLimited bool
 	// NamesLimit means that the answer has the size limit, as only that of holdmail does.
 	NamesLimit bool
-	status     int // the HTTP status; 0 if there was no response
+	// Excess is by how many bytes an envelope that is TooLarge seems to exceed the limit.
+	Excess int64
+	status int // the HTTP status; 0 if there was no response
 }
 
 // Unwrap returns the underlying error.
@@ -78,6 +80,7 @@ func (c call) result() error {
 	f := Failure{TooLarge: isTooLarge(c.err), MayHaveArrived: !c.unsent}
 	if answer, ok := errors.AsType[*client.Error](c.err); ok {
 		f.Verdict, f.status, f.NamesLimit = verdict.Of(answer.Status, answer.ByRelay, answer.RetryAfter), answer.Status, answer.LimitBytes > 0
+		f.Excess = c.size.excess(answer)
 		f.Doubtful = f.Verdict == verdict.NoWord && verdict.MayEnd(answer.Status)
 		isRefusal := f.Verdict != verdict.NoWord || f.Doubtful
 		f.MayHaveArrived = !isRefusal || answer.Status >= http.StatusInternalServerError
