@@ -19,7 +19,7 @@ import (
 // ErrNotDeleted explains ErrBusy to a user who wants to delete.
 var ErrNotDeleted = errors.New("nothing is deleted, because a read is still printing: stop it, and delete again")
 
-// Delete removes entries with their parts and their folders in files/, and returns how many are gone. A new entry first gets
+// Delete removes entries with their parts and their attachments in files/, and returns how many are gone. A new entry first gets
 // a number. The numbers are never used again, and a copy does not bring the entries back. linksOf returns the argument of
 // Claim for an entry. Delete works on a full disk. It returns ErrBusy if another process shows entries for long.
 func (in Inbox) Delete(ctx context.Context, entries []Entry, linksOf func(Entry) [][]didcrypt.PartLink) (deleted int, err error) {
@@ -34,7 +34,7 @@ func (in Inbox) Delete(ctx context.Context, entries []Entry, linksOf func(Entry)
 	removeUnfinishedIn(in.path(filesFolder))
 	isChosen, gone, parts, claims := OneOf(entries), map[string]bool{}, partSet{}, in.Claims()
 	removeFiles := func(e Entry) error {
-		if err := owned.RemoveAll(in.FilesOf(e)); err != nil {
+		if err := in.removeFilesOf(e); err != nil {
 			return err
 		}
 		return claims.removeParts(e, linksOf(e), parts)

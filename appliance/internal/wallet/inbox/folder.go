@@ -27,6 +27,8 @@ type Refusal string
 
 func (r Refusal) Error() string { return string(r) }
 
+const outcomeSuffix = ".folder"
+
 // outcome is what Save has last done with a Folder in one parent folder.
 type outcome struct {
 	Name      string    `json:"name,omitempty"`
@@ -131,7 +133,7 @@ func (f Folder) outcomeFile(parent string) string {
 	if parent != f.Inbox.FilesOf(f.Letter) {
 		place, _ = filepath.Abs(parent) // Find checks the content, so a wrong place does no harm
 	}
-	return filepath.Join(f.Inbox.partsOf(f.Letter), fmt.Sprintf("%d.%s.folder", f.Index, keyOf(place)))
+	return filepath.Join(f.Inbox.partsOf(f.Letter), fmt.Sprintf("%d.%s%s", f.Index, keyOf(place), outcomeSuffix))
 }
 
 func (f Folder) lastOutcome(parent string) (last outcome) {

@@ -227,3 +227,23 @@ func wantHarmless(t *testing.T, content map[string]fs.FileInfo, packed []byte) {
 		t.Errorf("got %d files, with %d bytes more than the ZIP; want %d, and no more", files, -room, want)
 	}
 }
+
+func TestOnlyTheUsersFilesInAFolderOutlastItsLetter(t *testing.T) {
+	in := Inbox(t.TempDir())
+	f := folderOf(in, "a", zipOf(t, "a", "b/c", "b/d", "e/f", "empty/"))
+	parent := in.FilesOf(f.Letter)
+	wantSavedAs(t, f, parent, "v1.2 (a)")
+	wallettest.WantError(t, in.removeFilesOf(f.Letter), "")
+	wantBelow(t, in.path(filesFolder))
+
+	top := wantSavedAs(t, f, parent, "v1.2 (a)")
+	for _, name := range []string{"b/c", "notes", "../attachment.txt"} {
+		wallettest.WantError(t, os.WriteFile(filepath.Join(top, name), []byte("own"), 0o600), "")
+	}
+	wantSavedAs(t, f, parent, "v1.2 (a)-2")
+	for range 2 { // a second try has no inventory
+		wallettest.WantError(t, in.removeFilesOf(f.Letter), "")
+		wantBelow(t, parent, "v1.2 (a)", "v1.2 (a)/b", "v1.2 (a)/b/c", "v1.2 (a)/notes")
+		wallettest.WantError(t, os.RemoveAll(in.partsOf(f.Letter)), "")
+	}
+}

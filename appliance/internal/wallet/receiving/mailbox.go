@@ -241,5 +241,8 @@ func (m *Mailbox) Delete(ctx context.Context, entries []inbox.Entry) error {
 	if errors.Is(err, inbox.ErrBusy) {
 		return inbox.ErrNotDeleted
 	}
+	if err == nil {
+		m.c.inbox.TellOfKeptFiles(entries, m.c.Notify.Warn)
+	}
 	return err
 }

@@ -59,6 +59,9 @@ func (d Delete) Run(ctx context.Context) error {
 	if errors.Is(err, inbox.ErrBusy) {
 		return cli.Temporary(inbox.ErrNotDeleted)
 	}
+	if err == nil {
+		folder.TellOfKeptFiles(entries, notice.Func(notice.Print).Tell)
+	}
 	copies := 0
 	if err == nil && d.OlderThan > 0 {
 		copies, err = sent.In(string(folder)).DeleteBefore(ctx, end, wallet.SecretsOf(owner))

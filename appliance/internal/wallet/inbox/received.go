@@ -1,0 +1,103 @@
+package inbox
+
+import (
+	"cmp"
+	"encoding/json"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
+	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
+)
+
+// removeFilesOf removes the attachments of an entry. Inside a folder, the files that the user has changed or added stay.
+func (in Inbox) removeFilesOf(e Entry) error {
+	top := in.FilesOf(e)
+	if stat, err := os.Lstat(top); err != nil || !stat.IsDir() {
+		return owned.RemoveAll(top)
+	}
+	root, err := os.OpenRoot(top)
+	if err != nil {
+		return err
+	}
+	names, _ := received{root, in.inventoriesOf(e), make([]byte, copyBytes)}.removable(".")
+	root.Close()
+	for _, name := range names {
+		err = cmp.Or(err, owned.RemoveAll(filepath.Join(top, name)))
+	}
+	return err
+}
+
+// TellOfKeptFiles names the folders in which the user's files have stayed after Delete.
+func (in Inbox) TellOfKeptFiles(deleted []Entry, tell func(format string, args ...any)) {
+	for _, e := range deleted {
+		if paths.IsTaken(in.FilesOf(e)) {
+			tell("the files that you have changed or added stay in %s", in.FilesOf(e))
+		}
+	}
+}
+
+// inventoriesOf returns the inventories of all folders that were unpacked from a letter.
+func (in Inbox) inventoriesOf(letter Entry) (all []inventory) {
+	files, _ := os.ReadDir(in.partsOf(letter)) // without an inventory, a folder stays
+	for _, f := range files {
+		if !strings.HasSuffix(f.Name(), outcomeSuffix) {
+			continue
+		}
+		var o outcome
+		if saved, err := os.ReadFile(filepath.Join(in.partsOf(letter), f.Name())); err == nil && json.Unmarshal(saved, &o) == nil {
+			all = append(all, o.Inventory)
+		}
+	}
+	return all
+}
+
+// received tells the attachments of a letter from the user's own files.
+type received struct {
+	root        *os.Root // the folder of FilesOf
+	inventories []inventory
+	buffer      []byte
+}
+
+// removable returns the paths in a folder that have nothing of the user's. isAll means that this is the folder itself.
+func (r received) removable(folder string) (names []string, isAll bool) {
+	f, err := r.root.Open(folder)
+	if err != nil {
+		return nil, false
+	}
+	children, err := f.ReadDir(-1)
+	f.Close()
+	isAll = err == nil
+	for _, child := range children {
+		switch name := path.Join(folder, child.Name()); {
+		case child.IsDir():
+			below, isAllBelow := r.removable(name)
+			names, isAll = append(names, below...), isAll && isAllBelow
+		case folder == "." || r.isUnchanged(name, child):
+			names = append(names, name)
+		case !strings.HasSuffix(name, ":Zone.Identifier"): // Wine lists the mark of a download as a file
+			isAll = false
+		}
+	}
+	if isAll {
+		return []string{folder}, true
+	}
+	return names, false
+}
+
+// isUnchanged reports whether a file inside a folder is as it was unpacked.
+func (r received) isUnchanged(name string, file fs.DirEntry) bool {
+	_, inside, _ := strings.Cut(name, "/")
+	return file.Type().IsRegular() && slices.ContainsFunc(r.inventories, func(v inventory) bool {
+		want, isKnown := v[keyOf(inside)]
+		if !isKnown {
+			return false
+		}
+		digest, err := digestOf(r.root, name, r.buffer)
+		return err == nil && digest == want.Digest
+	})
+}
