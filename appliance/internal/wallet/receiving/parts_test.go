@@ -114,8 +114,10 @@ func (r *reader) wantFiles(t *testing.T, arguments, want string) {
 
 func (r *reader) wantNames(t *testing.T, pattern string, want int) {
 	t.Helper()
-	isMark := func(path string) bool { return strings.HasSuffix(path, ":Zone.Identifier") } // Wine keeps a stream as a file
-	if got := slices.DeleteFunc(r.files(pattern), isMark); len(got) != want {
+	ofWindows := func(path string) bool { // Wine keeps a stream as a file, and the lock of a folder is one on Windows
+		return strings.HasSuffix(path, ":Zone.Identifier") || filepath.Base(path) == ".holdmail-lock"
+	}
+	if got := slices.DeleteFunc(r.files(pattern), ofWindows); len(got) != want {
 		t.Errorf("%s matches %q, want %d names", pattern, got, want)
 	}
 }
