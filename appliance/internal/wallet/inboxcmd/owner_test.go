@@ -3,7 +3,6 @@ package inboxcmd
 import (
 	"cmp"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -238,15 +237,8 @@ func (o *owner) send(d draft, files ...string) sent.State {
 }
 
 // submit returns the zero outcome if the call fails.
-func (o *owner) submit(token string, files io.Reader) (result outcome) {
-	r, _ := http.NewRequest(http.MethodPost, o.page.URL+"submit", files)
-	r.Header.Set("Authorization", "Bearer "+o.page.Secret)
-	r.Header.Set(tokenHeader, token)
-	if res, err := http.DefaultClient.Do(r); err == nil {
-		defer res.Body.Close()
-		json.NewDecoder(res.Body).Decode(&result)
-	}
-	return result
+func (o *owner) submit(token string, files io.Reader) outcome {
+	return wallettest.Submit[outcome](o.page, token, files)
 }
 
 func (o *owner) awaitNotice(text string) pageNotice {

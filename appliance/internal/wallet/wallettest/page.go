@@ -48,3 +48,15 @@ func Ask[Out, In any](t testing.TB, p Page, name string, in In) (out Out) {
 	}
 	return out
 }
+
+// Submit sends the files of the attempt with a token, and returns its outcome. That is the zero value if the call fails.
+func Submit[T any](p Page, token string, files io.Reader) (outcome T) {
+	r, _ := http.NewRequest(http.MethodPost, p.URL+"submit", files)
+	r.Header.Set("Authorization", "Bearer "+p.Secret)
+	r.Header.Set("Holdmail-Token", token)
+	if res, err := http.DefaultClient.Do(r); err == nil {
+		defer res.Body.Close()
+		json.NewDecoder(res.Body).Decode(&outcome)
+	}
+	return outcome
+}

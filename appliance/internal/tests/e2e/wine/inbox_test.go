@@ -36,7 +36,8 @@ func TestTheInboxFetchesShowsAnswersAndDeletes(t *testing.T) {
 		t.Fatalf("the list has %+v, want ann's message", got)
 	}
 	id := got.Rows[0].ID
-	wallettest.Ask[struct{}](t, page, "send", map[string]string{"replyTo": id, "text": "ok"})
+	ticket := wallettest.Ask[struct{ Token string }](t, page, "prepare", map[string]string{"replyTo": id, "text": "ok"})
+	wallettest.Submit[struct{}](page, ticket.Token, nil)
 	if texts := textsOf(lettersIn(t, ann.run("read", "--json"))); !slices.Equal(texts, []string{"ok"}) {
 		t.Errorf("ann has read %q, want the reply", texts)
 	}
