@@ -45,7 +45,7 @@ func (v OtherVersion) Error() string { return v.Text() + "; " + v.Remedy() }
 // called. The file counts only while it is locked, because it outlasts its pull.
 func ShowVersion(state, version string) (release func(), err error) {
 	path := filepath.Join(state, settings.VersionName)
-	if last, _ := os.ReadFile(path); string(last) != version { // each write wears an SD card
+	if last, err := os.ReadFile(path); err != nil || string(last) != version { // each write wears an SD card
 		if err := durable.ReplaceFile(path, []byte(version), 0o600); err != nil {
 			return nil, err
 		}
