@@ -86,7 +86,8 @@ const tasks = {
       if (!target) throw new Error('no such element');
       const guard = await target.evaluateHandle(guardClick);
       const hasClicked = await target.click().then(() => true, async (error) => {
-        if (await target.evaluate((element) => element.isConnected)) throw error;
+        const isHidden = await target.evaluate((element) => element.isConnected && !element.checkVisibility());
+        if (isHidden || i === maxClicks - 1) throw error;
         return false;
       });
       const hasHit = await guard.evaluate(({ end }) => end());
