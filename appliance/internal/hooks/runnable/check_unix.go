@@ -88,3 +88,5 @@ func checkPermission(path string) error {
 	}
 	return nil
 }
+
+func hasZero(text []byte) bool { return bytes.IndexByte(text, 0) >= 0 }

@@ -165,8 +165,6 @@ func wideEncoding(text []byte) string {
 	return ""
 }
 
-func hasZero(text []byte) bool { return bytes.IndexByte(text, 0) >= 0 }
-
 var spacedLetters = lazy.Regexp(`^([\t-~]\x00){3}`)
 
 // hasZeroInText reports whether the first zero byte of a script is next to its first character, or between letters, as in
