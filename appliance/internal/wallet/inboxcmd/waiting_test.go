@@ -30,7 +30,7 @@ func TestWaitingMailHasALineForEachRecipientAndNoBanner(t *testing.T) {
 	o.send(draft{Contact: "may", Text: "two"})
 	o.send(draft{Contact: "ben", Text: "three"})
 	want(t, "lines", o.waiting(), "ben:2 may:1")
-	wallettest.WantSaid(t, o.state("").Waiting[1].Cause, "503")
+	wallettest.WantSaid(t, o.state("").Waiting[1].Cause, "503 Service Unavailable")
 	want(t, "notes of a turn", len(o.conversation(conversationQuery{With: may.DID(), Count: 1}).Turns[0].Own.Notes), 0)
 
 	ben.status.Store(http.StatusAccepted)
