@@ -19,9 +19,9 @@ import (
 // ErrNotDeleted explains ErrBusy to a user who wants to delete.
 var ErrNotDeleted = errors.New("nothing is deleted, because a read is still printing: stop it, and delete again")
 
-// Delete removes entries with their parts and their attachments in files/, and returns how many are gone. A new entry first gets
-// a number. The numbers are never used again, and a copy does not bring the entries back. linksOf returns the argument of
-// Claim for an entry. Delete works on a full disk. It returns ErrBusy if another process shows entries for long.
+// Delete removes entries with their parts, their words in the index and their attachments in files/, and returns how many are gone.
+// A new entry first gets a number. The numbers are never used again, and a copy does not bring the entries back. linksOf returns the
+// argument of Claim for an entry. Delete works on a full disk. It returns ErrBusy if another process shows entries for long.
 func (in Inbox) Delete(ctx context.Context, entries []Entry, linksOf func(Entry) [][]didcrypt.PartLink) (deleted int, err error) {
 	if len(entries) == 0 {
 		return 0, nil
@@ -31,6 +31,19 @@ func (in Inbox) Delete(ctx context.Context, entries []Entry, linksOf func(Entry)
 		return 0, err
 	}
 	defer folder.Close()
+	ids := make([]string, len(entries))
+	for i, e := range entries {
+		ids[i] = e.ID
+	}
+	err = in.Unindex(ids, func() (err error) {
+		deleted, err = in.delete(ctx, entries, linksOf)
+		return err
+	})
+	return deleted, err
+}
+
+// delete is Delete for a caller that has the lock.
+func (in Inbox) delete(ctx context.Context, entries []Entry, linksOf func(Entry) [][]didcrypt.PartLink) (deleted int, err error) {
 	removeUnfinishedIn(in.path(filesFolder))
 	isChosen, gone, parts, claims := OneOf(entries), map[string]bool{}, partSet{}, in.Claims()
 	removeFiles := func(e Entry) error {
@@ -167,6 +180,7 @@ func (in Inbox) removeTraces(ids map[string]bool) (err error) {
 func (in Inbox) Prune() {
 	orphans := withSuffix(in.path(sendersFolder), summarySuffix)
 	maps.Copy(orphans, withSuffix(in.path(sendersFolder), partsSuffix))
+	delete(orphans, indexID)
 	if len(orphans) == 0 {
 		return
 	}

@@ -2,7 +2,9 @@ package inbox
 
 import (
 	"cmp"
+	"io/fs"
 	"os"
+	"slices"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
 )
@@ -14,18 +16,29 @@ func (in Inbox) SummaryFile(e Entry) string { return in.path(sendersFolder, e.ID
 
 // KeepSummary replaces the summary of an entry, if it can. It syncs nothing, so a reader must detect a damaged one.
 func (in Inbox) KeepSummary(e Entry, sealed []byte) {
-	path := in.SummaryFile(e)
 	owned.Mkdir(in.path(sendersFolder))
+	keepCache(in.SummaryFile(e), sealed, e.Path)
+}
+
+// keepCache replaces a file that is made from the envelopes in sources. It leaves no file if one of them is gone or emptied.
+func keepCache(path string, sealed []byte, sources ...string) {
 	owned.RemoveAll(path)
 	f, err := owned.OpenFile(path, os.O_WRONLY|os.O_EXCL)
 	if err != nil {
 		return
 	}
-	// Delete removes the envelope first. So either that is gone by now, or Delete will find this file.
-	if _, err = os.Lstat(e.Path); err == nil {
+	// A deletion removes the cache after the envelope. So either that is gone by now, or the deletion will find this file.
+	if slices.ContainsFunc(sources, isGoneOrEmpty) {
+		err = fs.ErrNotExist
+	} else {
 		_, err = f.Write(sealed)
 	}
 	if cmp.Or(err, f.Close()) != nil {
 		owned.RemoveAll(path)
 	}
+}
+
+func isGoneOrEmpty(path string) bool {
+	stat, err := os.Lstat(path)
+	return err != nil || stat.Size() == 0
 }

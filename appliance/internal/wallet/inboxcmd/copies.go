@@ -87,13 +87,12 @@ func (x *index) currentCopies() copies {
 }
 
 // outlineOfCopy returns what a row and a search need of a copy. The contact is its recipient.
-func (x *index) outlineOfCopy(e sent.Entry) letter.Letter {
+func (x *index) outlineOfCopy(e sent.Entry) (letter.Letter, words) {
 	c := x.mailbox.OpenCopy(e)
-	to, ok := x.book.Of(e.To)
-	if !ok {
-		to, _ = x.book.ByFormer(e.To)
-	}
-	return letter.Letter{Proved: true, Contact: to.Name, Text: cmp.Or(c.Text, new("")), Attachments: c.Attachments}
+	l := letter.Letter{Proved: true, Contact: nameOf(x.book, e.To), Text: cmp.Or(c.Text, new("")), Attachments: c.Attachments}
+	w := wordsOf(l, e.To)
+	w.isLasting = c.Error == "" && e.Letter == "" // a send may still remove a pending copy
+	return l, w
 }
 
 // ownMessage opens the copy that a row stands for.

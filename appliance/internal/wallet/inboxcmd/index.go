@@ -24,10 +24,7 @@ import (
 const (
 	// stepTime is how long one call opens envelopes. The page calls again for the rest.
 	stepTime = 150 * time.Millisecond
-	// A search opens a message again if its words exceed one of these limits.
-	maxWordBytes    = 32 << 10 // of one message
-	maxAllWordBytes = 16 << 20
-	// maxSearches is how many searches remember their results for such messages.
+	// maxSearches is how many searches remember their results for the messages whose words are too long.
 	maxSearches = 8
 	// maxID is how many characters of a message's id and thread are kept. The ids of the owner's messages are shorter.
 	maxID = 100
@@ -41,17 +38,18 @@ type index struct {
 	mailbox  *receiving.Mailbox
 	stepTime time.Duration
 
-	mu        sync.Mutex // guards the rest, for the length of a step
-	received  paths.Watch
-	own       paths.Watch
-	version   int     // rises when a conversation may have changed
-	items     []*item // newest first
-	byID      map[string]*item
-	copies    copies
-	book      contacts.Book
-	wordBytes int
-	searches  map[string]map[string]bool // by search and id: whether a message without words matches
-	stepEnd   time.Time                  // zero until the present step has read a file
+	mu       sync.Mutex // guards the rest, for the length of a step
+	received paths.Watch
+	own      paths.Watch
+	version  int     // rises when a conversation may have changed
+	items    []*item // newest first
+	byID     map[string]*item
+	copies   copies
+	book     contacts.Book
+	names    map[string]string // from namesIn
+	words    wordStore
+	searches map[string]map[string]bool // by search and id: whether a message without words matches
+	stepEnd  time.Time                  // zero until the present step has read a file
 }
 
 // item is an entry, with what the index has read of it.
@@ -70,7 +68,6 @@ type gist struct {
 	from       did.ID
 	claimed    string
 	id, thread string
-	words      string          // what a search looks at, or "" if that is too long
 	lookup     <-chan struct{} // from Mailbox.Outline
 }
 
@@ -96,7 +93,8 @@ func (x *index) reload() error {
 	x.version++
 	if book := x.mailbox.ReloadContacts(); x.byID == nil || !reflect.DeepEqual(book, x.book) { // the rows have the names of contacts
 		x.book, x.items, x.byID, x.searches = book, nil, map[string]*item{}, nil
-		x.copies = copies{}
+		x.copies, x.names = copies{}, nil
+		x.words.removeIf(func(_ string, w words) bool { return !w.isLasting })
 	}
 	changed, err := x.mailbox.List(func(e inbox.Entry) bool {
 		it := x.byID[e.ID]
@@ -121,26 +119,14 @@ func (x *index) reload() error {
 	maps.DeleteFunc(x.byID, func(_ string, it *item) bool { return it.listedIn != x.version })
 	slices.SortFunc(x.items, newestFirst)
 	isUnread := x.mailbox.Unread()
-	x.wordBytes = 0
 	for _, it := range x.items {
 		it.unread = isUnread(it.Entry)
-		x.wordBytes += it.wordBytes()
-	}
-	for _, it := range x.copies.byID {
-		x.wordBytes += it.wordBytes()
 	}
 	return nil
 }
 
 func newestFirst(a, b *item) int {
 	return cmp.Or(b.Arrived.Compare(a.Arrived), cmp.Compare(b.Number, a.Number), cmp.Compare(b.ID, a.ID))
-}
-
-func (it *item) wordBytes() int {
-	if it.gist == nil {
-		return 0
-	}
-	return len(it.words)
 }
 
 // hasTime reports whether the step may read another file. It always may read one.
@@ -166,14 +152,14 @@ func (it *item) isCurrent() bool {
 }
 
 // open gives an item its gist, and returns all its words. It reports false if that is left for another step.
-func (x *index) open(it *item) (words string, ok bool) {
+func (x *index) open(it *item) (w words, ok bool) {
 	if !x.hasTime() {
-		return "", false
+		return words{}, false
 	}
-	l, lookup := x.outline(it)
+	l, w, lookup := x.outline(it)
 	if errors.Is(l.Cause, fs.ErrNotExist) && !paths.IsTaken(it.Path) { // another command has numbered or deleted it
 		x.received.Reset()
-		return "", false
+		return words{}, false
 	}
 	if it.gist != nil && it.lookup != nil {
 		x.version++
@@ -188,20 +174,25 @@ func (x *index) open(it *item) (words string, ok bool) {
 	if claimed, err := did.Parse(l.Claimed); err == nil { // this limits its length
 		it.claimed = strings.Clone(string(claimed))
 	}
-	words = wordsOf(l)
-	fits := len(words) <= maxWordBytes && x.wordBytes+len(words) <= maxAllWordBytes
-	if fits || l.Error != "" {
-		it.words = words
-		x.wordBytes += len(words)
+	if l.Error != "" {
+		x.words.remove(it.ID)
+	} else {
+		x.words.put(it.ID, w)
 	}
-	return words, true
+	return w, true
 }
 
-func (x *index) outline(it *item) (l letter.Letter, lookup <-chan struct{}) {
+func (x *index) outline(it *item) (l letter.Letter, w words, lookup <-chan struct{}) {
 	if it.own != nil {
-		return x.outlineOfCopy(*it.own), nil
+		l, w = x.outlineOfCopy(*it.own)
+		return l, w, nil
 	}
-	return x.mailbox.Outline(it.Entry)
+	l, lookup = x.mailbox.Outline(it.Entry)
+	w = wordsOf(l, l.From)
+	needsContact := l.From.IsShort() || did.ID(l.Claimed).IsShort() // only the contact has the keys
+	announces := l.New && l.FromPrior != ""                         // the page warns of that when it opens the letter
+	w.isLasting = !needsContact && !announces
+	return l, w, lookup
 }
 
 // load is like open, but does nothing for an item that is current.

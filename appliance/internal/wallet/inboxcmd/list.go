@@ -46,6 +46,7 @@ func (x *index) list(q listQuery) (list, error) {
 	if q.Search != "" {
 		own := x.currentCopies()
 		items = own.merged
+		x.loadWords()
 		if own.err != nil {
 			result.Problem = "The search leaves out your own messages: " + displayname.Line(own.err.Error())
 		}
@@ -58,6 +59,9 @@ func (x *index) list(q listQuery) (list, error) {
 			continue
 		}
 		matches, ok := match(it)
+		if matches && result.Matches < q.Count && x.load(it) {
+			matches, ok = match(it) // the envelope has priority over its saved words
+		}
 		if matches {
 			result.Matches++
 		}
@@ -67,6 +71,9 @@ func (x *index) list(q listQuery) (list, error) {
 		} else if isWanted {
 			result.Rows = append(result.Rows, it.row.at(*it))
 		}
+	}
+	if q.Search != "" && result.Left == 0 {
+		x.words.save(x.mailbox, x.pathOf)
 	}
 	for _, c := range x.book.List {
 		result.Contacts = append(result.Contacts, address{c.Name, c.DID})

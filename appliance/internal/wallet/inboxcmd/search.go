@@ -1,16 +1,12 @@
 package inboxcmd
 
 import (
-	"cmp"
-	"slices"
 	"strings"
 	"unicode"
 
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
 )
 
 // matcher returns a function that reports whether an item has all words of a search. ok is false if that is left for
@@ -20,24 +16,50 @@ func (x *index) matcher(search string) func(*item) (matches, ok bool) {
 	if len(terms) == 0 {
 		return func(*item) (bool, bool) { return true, true }
 	}
-	hasTerms := func(words string) bool {
-		return !slices.ContainsFunc(terms, func(term string) bool { return !strings.Contains(words, term) })
+	if x.names == nil {
+		x.names = namesIn(x.book)
 	}
 	results := x.resultsOf(search)
 	return func(it *item) (bool, bool) {
-		if it.isCurrent() && it.words != "" {
-			return hasTerms(it.words), true
+		if it.isCurrent() && !it.hasOpened() {
+			return false, true
+		}
+		if w, ok := x.words.byID[it.ID]; ok {
+			return w.has(terms, x.names), true
 		}
 		if matches, ok := results[it.ID]; ok {
 			return matches, true
 		}
-		words, ok := x.open(it)
-		matches := hasTerms(words)
-		if ok && it.words == "" {
+		w, ok := x.open(it)
+		if !ok || !it.hasOpened() {
+			return false, ok
+		}
+		matches := w.has(terms, x.names)
+		if _, isKept := x.words.byID[it.ID]; !isKept {
 			results[it.ID] = matches
 		}
-		return matches, ok
+		return matches, true
 	}
+}
+
+// hasOpened reports whether the gist is that of a letter without an error.
+func (g *gist) hasOpened() bool { return g.row.Sender != unopened && g.row.Sender != lookingUp }
+
+// loadWords adds the words of earlier commands, and removes those of messages that are gone. The copies must be current.
+func (x *index) loadWords() {
+	x.words.load(x.mailbox)
+	x.words.removeIf(func(id string, _ words) bool { return x.pathOf(id) == "" })
+}
+
+// pathOf returns the file of a message or a copy, or "".
+func (x *index) pathOf(id string) string {
+	if it := x.byID[id]; it != nil {
+		return it.Path
+	}
+	if it := x.copies.byID[id]; it != nil {
+		return it.own.Path
+	}
+	return ""
 }
 
 func (x *index) resultsOf(search string) map[string]bool {
@@ -65,15 +87,6 @@ func termsOf(search string) (terms []string) {
 		return words
 	}
 	return terms
-}
-
-// wordsOf returns the text, the sender's name and the file names of a letter, for a search. The result is never "".
-func wordsOf(l letter.Letter) string {
-	parts := []string{textOf(l), cmp.Or(l.Contact, l.Former, l.Name)}
-	for _, a := range l.Attachments {
-		parts = append(parts, a.Name, inbox.HarmlessName(a.Name))
-	}
-	return fold(strings.Join(parts, "\n"))
 }
 
 // plainLetters replaces the letters that Unicode does not decompose. Arabic keyboards have another yeh and kaf than Persian ones.

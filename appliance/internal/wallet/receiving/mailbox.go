@@ -172,6 +172,16 @@ func (m *Mailbox) openWith(open func(inbox.Entry) (letter.Letter, error), e inbo
 	return l, lookup
 }
 
+// Shard is like letter.Opener.Shard.
+func (m *Mailbox) Shard(s inbox.Shard, version string, maxBytes int64) string {
+	return m.opener.Shard(s, version, maxBytes)
+}
+
+// KeepShard is like letter.Opener.KeepShard.
+func (m *Mailbox) KeepShard(s inbox.Shard, version string, text []byte, sources []string) {
+	m.opener.KeepShard(s, version, text, sources)
+}
+
 // Copies returns the owner's copies of the letters to these DIDs, oldest first. It opens none.
 func (m *Mailbox) Copies(to ...did.ID) ([]sent.Entry, error) {
 	return sent.In(string(m.c.inbox)).List(m.c.owner.DID(), to...)

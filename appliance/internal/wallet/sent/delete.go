@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
 )
 
 // DeleteBefore removes the copies that were written before a time, and returns how many. It spares those of the letters in
@@ -20,9 +22,23 @@ func (f Folder) DeleteBefore(ctx context.Context, end time.Time, secrets []didcr
 	if err := cmp.Or(err, endedErr); err != nil {
 		return 0, err
 	}
-	for _, n := range append(slices.DeleteFunc(pending, f.isInOutbox), ended...) {
-		if ctx.Err() != nil || !n.written.Before(end) {
-			continue
+	old := slices.DeleteFunc(append(slices.DeleteFunc(pending, f.isInOutbox), ended...), func(n name) bool { return !n.written.Before(end) })
+	stems := make([]string, len(old))
+	for i, n := range old {
+		stems[i] = n.stem()
+	}
+	err = inbox.Inbox(filepath.Dir(string(f))).Unindex(stems, func() (err error) {
+		deleted, err = f.delete(ctx, old, secrets)
+		return err
+	})
+	return deleted, err
+}
+
+// delete removes those of the copies that the secrets open, and returns how many.
+func (f Folder) delete(ctx context.Context, names []name, secrets []didcrypt.Secret) (deleted int, err error) {
+	for _, n := range names {
+		if ctx.Err() != nil {
+			break
 		}
 		if _, err := (Entry{Path: f.pathOf(n)}).Open(secrets); err != nil {
 			continue
