@@ -92,7 +92,7 @@ func BenchmarkSecondClick(b *testing.B) {
 }
 
 // fillMailFolder saves short texts, with the senders and files that choose returns. A nil sender is anonymous.
-func fillMailFolder(b *testing.B, to *penPal, count int, isRead bool, choose func(i int) (from *penPal, files []didcrypt.Attachment)) {
+func fillMailFolder(b testing.TB, to *penPal, count int, isRead bool, choose func(i int) (from *penPal, files []didcrypt.Attachment)) {
 	party, err := to.DID.Party()
 	folder := inbox.Inbox(to.path("identity.mail"))
 	store, start := folder.Store(), time.Now().Add(-24*time.Hour)

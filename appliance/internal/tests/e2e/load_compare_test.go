@@ -95,13 +95,13 @@ func costs() []comparison {
 func TestCompare(t *testing.T) {
 	programs := [2]string{programOf(t, os.Getenv("HOLDMAIL_E2E_OLD")), programOf(t, os.Getenv("HOLDMAIL_E2E_NEW"))}
 	var rateRows, costRows []comparedRow
-	for _, group := range []string{onCard, onFile, onRedis, ofCommands} {
+	for _, group := range []string{onCard, onFile, onRedis, ofCommands, ofKeptMail} {
 		t.Run(group, func(t *testing.T) {
 			if group == onCard {
 				needCard(t)
 			}
 			rateRows = append(rateRows, compareAll(t, programs, group, rates())...)
-			costRows = append(costRows, compareAll(t, programs, group, costs())...)
+			costRows = append(costRows, compareAll(t, programs, group, append(costs(), keptMailCosts()...))...)
 		})
 	}
 	if len(rateRows)+len(costRows) == 0 {
