@@ -72,10 +72,11 @@ class DroppedFolder {
     if (entries.length > 0 && names.length >= state.maxFolderDepth) {
       throw new Error(`it is more than ${state.maxFolderDepth} levels deep. Zip it, and attach the ZIP file.`);
     }
-    await inBatches(entries, this.#discarded.signal, async (entry) => {
+    this.#discarded.signal.throwIfAborted();
+    await Promise.all(entries.map(async (entry) => { // these calls take no buffer, and batches would leave the browser idle
       const path = [...names, entry.name].join('/');
       this.#members.push(await memberOf(entry, path).catch(() => { throw this.#unreadable(path); }));
-    });
+    }));
     for (const inner of entries.filter(isFolder)) await this.#list(inner, [...names, inner.name]);
   }
 
