@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"net"
 	"net/http"
 	"net/http/httptrace"
@@ -19,6 +20,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/network/earlyanswer"
 	"github.com/holdmail/holdmail/appliance/internal/network/idle"
+	"github.com/holdmail/holdmail/appliance/internal/network/zstdcoding"
 )
 
 // request is one call.
@@ -44,13 +46,20 @@ func (c *Client) open(ctx context.Context, r request) (*answer, error) {
 		timer.Stop()
 		return nil, err
 	}
-	a := &answer{ctx: ctx, header: res.Header, body: res.Body, timer: timer, max: r.maxAnswer, left: r.maxAnswer}
+	a := &answer{ctx: ctx, header: res.Header, body: res.Body, text: timedBody{res.Body, timer}, timer: timer, max: r.maxAnswer, left: r.maxAnswer}
+	if r.header.Get("Accept-Encoding") != "" && res.Header.Get("Content-Encoding") == zstdcoding.Name {
+		// Frames may be empty, so the bytes on the wire need a limit too. A frame may reach beyond the limit of the text.
+		a.text = zstdcoding.NewReader(io.LimitReader(a.text, min(r.maxAnswer, math.MaxInt64/4)*2+1<<20))
+	}
 	if res.StatusCode != http.StatusOK {
 		defer a.Close()
-		return nil, readError(res)
+		return nil, readError(res, a.text)
 	}
 	return a, nil
 }
+
+// acceptZstd returns the header that asks a relay to compress a list of messages.
+func acceptZstd() http.Header { return http.Header{"Accept-Encoding": {zstdcoding.Name}} }
 
 // send does not ask for a 100 Continue, because Archon's gateway answers that with a 502.
 func (c *Client) send(ctx context.Context, r request, timer *idle.Timer) (*http.Response, error) {
@@ -96,22 +105,35 @@ func (c *Client) send(ctx context.Context, r request, timer *idle.Timer) (*http.
 // returns, which would hide from the timer that the answer moves.
 const maxRead = 32 << 10
 
+// timedBody tells a timer how a body moves on the wire.
+type timedBody struct {
+	body  io.Reader
+	timer *idle.Timer
+}
+
+// Read implements io.Reader.
+func (b timedBody) Read(p []byte) (int, error) {
+	b.timer.Resume()
+	defer b.timer.Pause() // saving a message may take long
+	n, err := b.body.Read(p[:min(len(p), maxRead)])
+	b.timer.Progress(n)
+	return n, err
+}
+
 // answer reads the body of an answer, up to max bytes.
 type answer struct {
 	header    http.Header
 	ctx       context.Context // the call's context, which has the cause of an error
-	body      io.ReadCloser
+	body      io.Closer
+	text      io.Reader // the decoded body
 	timer     *idle.Timer
 	max, left int64 // bytes
 }
 
 // Read implements io.Reader. More than max bytes are an error.
 func (a *answer) Read(p []byte) (int, error) {
-	p = p[:min(int64(len(p)), a.left+1, maxRead)] // one byte more shows that the answer is too long
-	a.timer.Resume()
-	n, err := a.body.Read(p)
-	a.timer.Progress(n)
-	a.timer.Pause() // saving a message may take long
+	p = p[:min(int64(len(p)), a.left+1)] // one byte more shows that the answer is too long
+	n, err := a.text.Read(p)
 	if int64(n) > a.left {
 		n = int(a.left)
 		a.left = 0

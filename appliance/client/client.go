@@ -71,6 +71,9 @@ type Client struct {
 	// DiscardBefore, if it is not zero, says that Discard concerns all mail which has arrived up to this time. The uploads
 	// that began by then start again, even if a reader has taken their parts, so no sender learns whether it has.
 	DiscardBefore time.Time
+	// RawParts tells the relay that the owner's reader joins files from raw parts (docs/clients/parts.md), which are a
+	// quarter smaller. The relay announces that to senders until a fetch does not say so.
+	RawParts bool
 	// After, if it is not "", is the id of the message after which a fetch begins. The reference service ignores it.
 	After string
 

@@ -48,20 +48,21 @@ type Message struct {
 func (c *Client) Receive(ctx context.Context, p Proof, wait time.Duration, save func(Message) error) error {
 	r, err := jsonRequest("/api/v1/messages/fetch", struct {
 		Proof
-		Wait    int64    `json:"wait,omitempty"`
-		Archive bool     `json:"archive,omitempty"`
-		Losses  bool     `json:"losses,omitempty"`
-		Peek    bool     `json:"peek,omitempty"`
-		IDsOnly bool     `json:"idsOnly,omitempty"`
-		After   string   `json:"after,omitempty"`
-		Next    bool     `json:"next,omitempty"`
-		Saved   []string `json:"saved,omitzero"`
-	}{p, int64(wait / time.Second), c.Archive, c.losses != nil, c.Peek, c.Discard, c.After, c.spare != nil, c.saved.member()})
+		Wait     int64    `json:"wait,omitempty"`
+		Archive  bool     `json:"archive,omitempty"`
+		Losses   bool     `json:"losses,omitempty"`
+		Peek     bool     `json:"peek,omitempty"`
+		IDsOnly  bool     `json:"idsOnly,omitempty"`
+		After    string   `json:"after,omitempty"`
+		Next     bool     `json:"next,omitempty"`
+		Saved    []string `json:"saved,omitzero"`
+		RawParts bool     `json:"rawParts,omitempty"`
+		MaxBytes int64    `json:"maxBytes,omitempty"` // a relay then ends the list where the client would cut it
+	}{p, int64(wait / time.Second), c.Archive, c.losses != nil, c.Peek, c.Discard, c.After, c.spare != nil, c.saved.member(), c.RawParts, min(max(c.MaxAnswer, 0), math.MaxInt32)})
 	if err != nil {
 		return err
 	}
-	r.wait = wait
-	r.maxAnswer = c.MaxAnswer
+	r.wait, r.maxAnswer, r.header = wait, c.MaxAnswer, acceptZstd()
 	answer, err := c.open(ctx, r)
 	if err != nil {
 		return err
@@ -70,10 +71,13 @@ func (c *Client) Receive(ctx context.Context, p Proof, wait time.Duration, save 
 	c.saved.receive(answer.header)
 	mail, end := reported(ctx, answer, false, -1)
 	defer end()
-	var offered json.RawMessage
-	err = readMessages(mail, c.MaxMessages, c.MaxEnvelope, c.losses, &offered, save)
-	if next := (challenge{Audience: p.Audience}); json.Unmarshal(offered, &next.Text) == nil {
+	var tail listEnd
+	err = readMessages(mail, c.MaxMessages, c.MaxEnvelope, c.losses, &tail, save)
+	if next := (challenge{Audience: p.Audience}); json.Unmarshal(tail.challenge, &next.Text) == nil {
 		c.spare.put(did.ID(p.DID), next)
+	}
+	if err == nil && string(tail.more) == "true" {
+		return longAnswer(c.MaxAnswer)
 	}
 	return err
 }
@@ -92,14 +96,15 @@ func (c *Client) MarkRead(ctx context.Context, owner *identity.Identity, after s
 func (c *Client) markReadWith(ctx context.Context, p Proof, after string) error {
 	r, err := jsonRequest("/api/v1/messages/fetch", struct {
 		Proof
-		After string   `json:"after,omitempty"`
-		Limit int      `json:"limit"`
-		Saved []string `json:"saved,omitzero"`
-	}{p, after, 1, c.saved.member()})
+		After    string   `json:"after,omitempty"`
+		Limit    int      `json:"limit"`
+		Saved    []string `json:"saved,omitzero"`
+		RawParts bool     `json:"rawParts,omitempty"`
+	}{p, after, 1, c.saved.member(), c.RawParts})
 	if err != nil {
 		return err
 	}
-	r.maxAnswer = c.MaxAnswer
+	r.maxAnswer, r.header = c.MaxAnswer, acceptZstd()
 	answer, err := c.open(ctx, r)
 	if err != nil {
 		return err
@@ -172,11 +177,13 @@ func (c *Client) removeWith(ctx context.Context, p Proof, ids []string) (removed
 	return answer.Removed, err
 }
 
+// listEnd has the members that follow the messages of a fetch. They are nil if they are missing.
+type listEnd struct{ more, challenge json.RawMessage }
+
 // readMessages reads the response to a fetch and calls save for each message as soon as
 // it is complete. It holds one message at a time, and returns ErrTooMany after max. maxEnvelope
-// is Client.MaxEnvelope. Members may come in any order, and unknown ones are skipped. The member "challenge"
-// goes into next, unless that is nil.
-func readMessages(response io.Reader, max int, maxEnvelope int64, losses *lossReceiver, next *json.RawMessage, save func(Message) error) error {
+// is Client.MaxEnvelope. Members may come in any order, and unknown ones are skipped. tail may be nil.
+func readMessages(response io.Reader, max int, maxEnvelope int64, losses *lossReceiver, tail *listEnd, save func(Message) error) error {
 	if maxEnvelope == 0 {
 		maxEnvelope = math.MaxInt64
 	}
@@ -190,8 +197,11 @@ func readMessages(response io.Reader, max int, maxEnvelope int64, losses *lossRe
 			losses = nil // a second one is skipped
 			return err
 		}
-		if name == "challenge" && next != nil {
-			return r.value(next)
+		if name == "challenge" && tail != nil {
+			return r.value(&tail.challenge)
+		}
+		if name == "more" && tail != nil {
+			return r.value(&tail.more)
 		}
 		if name != "messages" {
 			return r.skip()

@@ -33,6 +33,7 @@ func (d Dialer) ClientTransport() *http.Transport {
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.DisableCompression = true
 	t.MaxResponseHeaderBytes = maxHeader
+	t.MaxIdleConnsPerHost = 4 // a wallet posts as many parts at a time
 	if d.Proxy != nil {
 		t.Proxy = d.Proxy
 	}

@@ -1,11 +1,13 @@
 package wallet
 
 import (
+	"context"
 	"errors"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/base/heappace"
 	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
@@ -14,8 +16,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 )
 
-// FrugalGC is the garbage collector's percentage in send and read, where each layer of encoding leaves a copy of a message.
-const FrugalGC = 25
+// CollectFrugally sets the garbage collector for send and read, where each layer of encoding leaves a copy of a message.
+func CollectFrugally(ctx context.Context) { heappace.Pace{Percent: 25, ExtraBytes: 10 << 20}.Keep(ctx) }
 
 // MailFlags find an identity and its mail.
 type MailFlags struct {

@@ -3,6 +3,7 @@ package api
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"compress/zlib"
 	"context"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/base/footprint"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
+	"github.com/holdmail/holdmail/appliance/internal/network/zstdcoding"
 	"github.com/holdmail/holdmail/appliance/internal/relay/request"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
 )
@@ -26,7 +28,7 @@ var errTooLarge = errors.New("body is over the limit")
 
 // Body reads the body of a request and returns it decompressed, as valid UTF-8 and
 // without a byte order mark. The limit, in bytes, applies to the decompressed size and is
-// inclusive. The memory, at most footprint.Body(limit), is taken from the
+// inclusive. The memory, at most footprint.Body(limit) and the bytes of a body in zstd, is taken from the
 // membudget.Reservation of the request. Body waits up to ten seconds for it.
 //
 // Every error is an *Error with one of these statuses: 413 for a body over the limit, 415
@@ -34,16 +36,19 @@ var errTooLarge = errors.New("body is over the limit")
 // and otherwise 400. If the declared length is over the limit, the body is refused before
 // it is read.
 func Body(r *http.Request, limit int64) ([]byte, error) {
-	open, wireLimit, err := checkHeaders(r, limit)
+	coding, wireLimit, err := checkHeaders(r, limit)
 	if err != nil {
 		return nil, err
 	}
 	in, memory := &wireReader{body: r.Body, left: wireLimit}, newBodyMemory(r.Context(), request.Of(r).Memory)
 	var body []byte
-	if open == nil {
+	switch coding {
+	case "":
 		body, err = readAll(in, memory, r.ContentLength, limit)
-	} else {
-		body, err = readCompressed(in, open, memory, limit, isByFetch(r.Header))
+	case zstdcoding.Name:
+		body, err = readZstd(in, memory, r.ContentLength, limit, isByFetch(r.Header))
+	default:
+		body, err = readCompressed(in, coding, memory, limit, isByFetch(r.Header))
 	}
 	if err != nil {
 		return nil, in.responseTo(err, limit)
@@ -86,20 +91,20 @@ func CheckBody(r *http.Request, limit int64) error {
 	return err
 }
 
-// checkHeaders returns the decompressor for a body, or nil if it is not compressed, and
+// checkHeaders returns the content coding of a body, or "" if it is not compressed, and
 // the maximum number of bytes that may arrive.
-func checkHeaders(r *http.Request, limit int64) (open decompressor, wireLimit int64, err error) {
-	if open, err = decompressorFor(r.Header); err != nil {
-		return nil, 0, err
+func checkHeaders(r *http.Request, limit int64) (coding string, wireLimit int64, err error) {
+	if coding, err = codingOf(r.Header); err != nil {
+		return "", 0, err
 	}
 	wireLimit = limit
-	if open != nil {
+	if coding != "" {
 		wireLimit = maxCompressed(limit)
 	}
 	if r.ContentLength > wireLimit {
-		return nil, 0, tooLarge(limit)
+		return "", 0, tooLarge(limit)
 	}
-	return open, wireLimit, nil
+	return coding, wireLimit, nil
 }
 
 // wireReader reads a body as it arrives, and fails if it has more than left bytes.
@@ -258,27 +263,30 @@ func nextCapacity(size, declared, limit int64) int64 {
 	return capacity
 }
 
-// decompressor returns a reader of the decompressed data.
-type decompressor func(io.Reader) (io.Reader, error)
-
 var errTrailingData = errors.New("data after the end of the compressed body")
 
-// decompressorFor returns the decompressor for a body with these headers, or nil if the
+// codingOf returns the content coding of a body with these headers, or "" if the
 // body is not compressed. A body that is compressed more than once is refused.
-func decompressorFor(h http.Header) (decompressor, error) {
-	switch strings.ToLower(strings.TrimSpace(strings.Join(h.Values("Content-Encoding"), ","))) {
+func codingOf(h http.Header) (string, error) {
+	switch coding := strings.ToLower(strings.TrimSpace(strings.Join(h.Values("Content-Encoding"), ","))); coding {
 	case "", "identity":
-		return nil, nil
-	case "gzip":
-		return func(in io.Reader) (io.Reader, error) { return gzip.NewReader(in) }, nil
-	case "deflate":
-		return func(in io.Reader) (io.Reader, error) { return zlib.NewReader(in) }, nil
+		return "", nil
+	case zstdcoding.Name, "gzip", "deflate":
+		return coding, nil
 	}
-	return nil, &Error{
+	return "", &Error{
 		Status:  http.StatusUnsupportedMediaType,
-		Message: verdict.BadEncoding + "gzip, deflate, identity",
+		Message: verdict.BadEncoding + "zstd, gzip, deflate, identity",
 		Close:   true,
 	}
+}
+
+// inflate returns the text of a body in gzip or deflate.
+func inflate(in io.Reader, coding string) (io.Reader, error) {
+	if coding == "gzip" {
+		return gzip.NewReader(in)
+	}
+	return zlib.NewReader(in)
 }
 
 // isByFetch reports whether a request was made with JavaScript's fetch, which always sets this header. Archon's
@@ -297,23 +305,28 @@ type inflated struct {
 	bytes int64 // read so far
 }
 
-// Read also charges the decompressed bytes, if the body has a method for that. Otherwise a client
-// could make the relay parse megabytes for the price of kilobytes.
+// Read also charges the decompressed bytes.
 func (r *inflated) Read(p []byte) (int, error) {
 	n, err := r.Reader.Read(p)
 	r.bytes += int64(n)
-	if body, ok := r.in.body.(interface{ ChargeInflated(total int64) error }); ok {
-		if refused := body.ChargeInflated(r.bytes); refused != nil {
-			r.in.err = refused
-			return n, refused
+	return n, cmp.Or(r.in.chargeInflated(r.bytes), err)
+}
+
+// chargeInflated charges all bytes that the body has been decompressed to, if it has a method for that. Otherwise a client
+// could make the relay parse megabytes for the price of kilobytes.
+func (in *wireReader) chargeInflated(total int64) error {
+	if body, ok := in.body.(interface{ ChargeInflated(total int64) error }); ok {
+		if refused := body.ChargeInflated(total); refused != nil {
+			in.err = refused
+			return refused
 		}
 	}
-	return n, err
+	return nil
 }
 
 // readCompressed reads in to its end and returns the decompressed data, at most limit
 // bytes. With byFetch, the body may be decompressed already.
-func readCompressed(in *wireReader, open decompressor, memory *bodyMemory, limit int64, byFetch bool) ([]byte, error) {
+func readCompressed(in *wireReader, coding string, memory *bodyMemory, limit int64, byFetch bool) ([]byte, error) {
 	if err := memory.reserve(footprint.Decompressor, 0); err != nil {
 		return nil, err
 	}
@@ -326,7 +339,7 @@ func readCompressed(in *wireReader, open decompressor, memory *bodyMemory, limit
 	if byFetch && first[0] == '{' { // neither gzip nor deflate can begin like a JSON object
 		return readAll(compressed, memory, -1, limit)
 	}
-	plain, err := open(compressed)
+	plain, err := inflate(compressed, coding)
 	if err != nil {
 		return nil, err
 	}

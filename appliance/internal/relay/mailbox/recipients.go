@@ -368,14 +368,14 @@ func withShortCiphertext(packed []byte) []byte {
 	}
 	start := maxParsedBytes - len(rest)
 	length := bytes.IndexByte(packed[start:], '"')
-	if length < 1 || len(packed)-length > maxParsedBytes || !needsNoEscape(packed[start:start+length]) {
+	if length < 1 || len(packed)-length > maxParsedBytes || !NeedsNoEscape(packed[start:start+length]) {
 		return packed
 	}
 	return slices.Concat(packed[:start+1], packed[start+length:])
 }
 
-// needsNoEscape reports whether text has neither backslashes nor control characters. It looks at eight bytes at a time.
-func needsNoEscape(text []byte) bool {
+// NeedsNoEscape reports whether text has neither backslashes nor control characters. It looks at eight bytes at a time.
+func NeedsNoEscape(text []byte) bool {
 	const each = 0x0101010101010101
 	if bytes.IndexByte(text, '\\') >= 0 {
 		return false

@@ -28,7 +28,7 @@ func TestPlainTextHasNoByteThatJSONTreatsApart(t *testing.T) {
 			for _, filler := range []byte{' ', 'A', 0x80, 0xff} {
 				text := slices.Repeat([]byte{filler}, 19)
 				text[at] = byte(b)
-				if got, want := needsNoEscape(text), b >= ' ' && b != '\\'; got != want {
+				if got, want := NeedsNoEscape(text), b >= ' ' && b != '\\'; got != want {
 					t.Fatalf("isPlain(%q) = %v, want %v", text, got, want)
 				}
 			}

@@ -19,6 +19,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"time"
 
@@ -71,24 +72,27 @@ type State struct {
 	ledger      ledger
 	point       point
 	lastDiscard discard // of the mailboxes of the deposit
-	began       int64   // as in the receipt that was shown; the highest value without one
+	began       int64   // the earliest in the receipts that were shown; the highest value without one
 }
 
 // Check returns the state of the store for a deposit into the named mailboxes. It returns ErrLost unless the store has lost
-// nothing since it gave the receipt, and no discard in the mailboxes concerns its upload. An empty receipt always passes.
-func (b *Book) Check(ctx context.Context, receipt string, mailboxes []string) (State, error) {
+// nothing since it gave each of the receipts, and no discard in the mailboxes concerns their upload. Commas separate the
+// receipts. Without any, the check always passes.
+func (b *Book) Check(ctx context.Context, receipts string, mailboxes []string) (State, error) {
 	s, err := b.state(ctx, mailboxes)
 	if err != nil {
 		return State{}, fmt.Errorf("checking a receipt: %w", err)
 	}
-	if receipt == "" {
+	if receipts == "" {
 		return s, nil
 	}
-	then, ok := s.ledger.unseal(receipt)
-	if !ok || !s.follows(then) {
-		return State{}, ErrLost
+	for receipt := range strings.SplitSeq(receipts, ",") {
+		then, ok := s.ledger.unseal(strings.TrimSpace(receipt))
+		if !ok || !s.follows(then) {
+			return State{}, ErrLost
+		}
+		s.began = min(s.began, then.Began)
 	}
-	s.began = then.Began
 	return s, nil
 }
 

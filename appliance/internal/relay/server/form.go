@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"iter"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
@@ -10,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/relay/api/admission"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api/invitation"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
+	"github.com/holdmail/holdmail/appliance/internal/relay/readers"
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -24,14 +26,31 @@ func (a *Appliance) form() api.Handler {
 		Room:        engine.SenderRoom(a.config, true),
 		Lifetime:    a.lifetimeFor,
 		Policies:    a.policiesOf,
+
+		TakesRawParts: a.readers().TakesRawParts,
 	}.Serve
+}
+
+func (a *Appliance) readers() readers.Book {
+	return readers.Book{Rows: a.stores.Rows, IsListed: a.isListed}
+}
+
+func (a *Appliance) isListed(owner did.ID) bool { return a.owners != nil && a.owners.Names(owner) }
+
+// noteReader records what a reader takes. It spares the store the mailboxes that can have no form.
+func (a *Appliance) noteReader(ctx context.Context, owner did.ID, takesRawParts bool) {
+	if !a.isListed(owner) && !strings.HasPrefix(string(owner), "did:peer:") {
+		return
+	}
+	takesRawParts = takesRawParts && (a.isListed(owner) || invitation.IsOnLoopback(owner))
+	a.readers().Note(ctx, owner, takesRawParts) // after a failure, the next fetch tries again
 }
 
 // roomOfSender returns a function for the bytes that one sender may leave in the mailbox of an owner.
 func (a *Appliance) roomOfSender() func(owner did.ID) int64 {
 	listed, unlisted := engine.SenderRoom(a.config, true), engine.SenderRoom(a.config, false)
 	return func(owner did.ID) int64 {
-		if a.owners != nil && a.owners.Names(owner) {
+		if a.isListed(owner) {
 			return listed
 		}
 		return unlisted
@@ -40,7 +59,7 @@ func (a *Appliance) roomOfSender() func(owner did.ID) int64 {
 
 // lifetimeFor returns how long this relay keeps the DIDComm mail of an owner, unless a policy shortens that.
 func (a *Appliance) lifetimeFor(owner did.ID) time.Duration {
-	if a.config.OwnerTTL != 0 && a.owners != nil && a.owners.Names(owner) {
+	if a.config.OwnerTTL != 0 && a.isListed(owner) {
 		return a.config.OwnerTTL
 	}
 	return a.config.MessageTTL

@@ -29,6 +29,7 @@ func importers() map[string][]string {
 		"github.com/hanwen/go-fuse/v2":              {"appliance/internal/tests/e2e/internal/faultdisk"},
 		"github.com/hashicorp/golang-lru/v2":        {"appliance/internal/network/resolve", "appliance/internal/relay/api/admission", "appliance/internal/relay/mailbox", "appliance/internal/relay/dispatch"},
 		"github.com/julienschmidt/httprouter":       {oneFileOf + "appliance/internal/relay/api"},
+		"github.com/klauspost/compress":             {"appliance/internal/network/zstdcoding"},
 		"github.com/moby/sys/mountinfo":             {"appliance/internal/base/mounts"},
 		"github.com/mr-tron/base58":                 {"appliance/did"},
 		"github.com/pires/go-proxyproto":            {oneFileOf + "appliance/internal/relay/listen"},
@@ -40,7 +41,7 @@ func importers() map[string][]string {
 		"golang.org/x/sys":                          {},
 		"golang.org/x/term":                         {"appliance/internal/cli"},
 		"golang.org/x/text":                         {"storage/durable", "appliance/internal/relay/api/payloads", "appliance/internal/hooks/conch", "appliance/internal/home/atlogin", "appliance/internal/cli/contacts", "appliance/internal/wallet/folder", "appliance/internal/wallet/inboxcmd", "appliance/internal/wallet/letter"},
-		"golang.org/x/time":                         {"ratelimit", "appliance/internal/network/resolve"},
+		"golang.org/x/time":                         {"ratelimit", "appliance/internal/network/resolve", "appliance/internal/wallet/receiving"},
 		"pgregory.net/rapid":                        {"storage/storagetest"},
 	}
 }

@@ -91,7 +91,7 @@ func (p plainAttachment) attachment() Attachment {
 	switch {
 	case p.Data.Base64 != nil && (*p.Data.Base64 != "" || !hasJSON && len(a.Links) == 0):
 		// The specification asks for base64url, and many senders write the standard alphabet.
-		text := strings.NewReplacer("+", "-", "/", "_").Replace(strings.TrimRight(*p.Data.Base64, "=\r\n"))
+		text := strings.ReplaceAll(strings.ReplaceAll(strings.TrimRight(*p.Data.Base64, "=\r\n"), "+", "-"), "/", "_")
 		if content, err := base64.RawURLEncoding.DecodeString(text); err == nil {
 			a.Content = content
 		}

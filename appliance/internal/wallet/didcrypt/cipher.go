@@ -4,7 +4,6 @@ import (
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/rand"
-	"slices"
 
 	josecipher "github.com/go-jose/go-jose/v4/cipher"
 	"golang.org/x/crypto/chacha20poly1305"
@@ -57,7 +56,10 @@ func (c contentCipher) seal(e *jwe, key, content []byte) error {
 	return nil
 }
 
-// open returns the content of e, or ErrDecrypt.
+// maxTagBytes is the longest tag of a cipher.
+const maxTagBytes = 32
+
+// open returns the content of e, or ErrDecrypt. It overwrites the ciphertext.
 func (c contentCipher) open(e *jwe, key []byte) ([]byte, error) {
 	// The ciphers panic on an IV of another length, and a shorter key would select a weaker cipher.
 	if len(key) != c.keyBytes || len(e.IV) != c.ivBytes || len(e.Tag) != c.tagBytes || len(e.Ciphertext) == 0 {
@@ -67,7 +69,8 @@ func (c contentCipher) open(e *jwe, key []byte) ([]byte, error) {
 	if err != nil {
 		return nil, ErrDecrypt
 	}
-	content, err := aead.Open(nil, e.IV, slices.Concat(e.Ciphertext, e.Tag), e.additionalData())
+	sealed := append(e.Ciphertext, e.Tag...)
+	content, err := aead.Open(sealed[:0], e.IV, sealed, e.additionalData())
 	if err != nil {
 		return nil, ErrDecrypt
 	}

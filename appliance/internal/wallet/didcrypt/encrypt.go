@@ -29,7 +29,7 @@ func anoncryptFor(m Message, h header, keys []did.AgreementKey) ([]byte, Content
 	}
 	// Every library opens this cipher, and Veramo lacks the one that the specification requires.
 	h.Algorithm, h.Cipher = anoncrypt, gcm
-	return encrypt(content, h, nil, keys)
+	return encrypt(content, h, nil, keys, nil)
 }
 
 // Authcrypt returns an envelope that proves its sender to the recipient alone. It is encrypted for all keys
@@ -63,7 +63,7 @@ func Encrypt(m Message, from *Secret, to did.Party, earlier []byte) ([]byte, Con
 		return nil, nil, err
 	}
 	h.Algorithm, h.Cipher, h.SenderKeyID, h.PartyU = authcrypt, cbcHMAC, from.KeyID, octets(from.KeyID)
-	return encrypt(content, h, from.Key, keys)
+	return encrypt(content, h, from.Key, keys, nil)
 }
 
 // usable returns the keys on a curve. A nil curve means the curve of the first supported key.
@@ -87,8 +87,8 @@ func usable(keys []did.AgreementKey, curve ecdh.Curve) ([]did.AgreementKey, erro
 }
 
 // encrypt returns an envelope for keys, which are on one curve. It adds typ, epk and apv to the header. The
-// sender is nil for anoncrypt.
-func encrypt(content []byte, h header, sender *ecdh.PrivateKey, keys []did.AgreementKey) ([]byte, ContentKey, error) {
+// sender is nil for anoncrypt, and contentKey is nil for a new one.
+func encrypt(content []byte, h header, sender *ecdh.PrivateKey, keys []did.AgreementKey, contentKey ContentKey) ([]byte, ContentKey, error) {
 	ephemeral, err := keys[0].Key.Curve().GenerateKey(rand.Reader)
 	if err != nil {
 		return nil, nil, err
@@ -98,7 +98,7 @@ func encrypt(content []byte, h header, sender *ecdh.PrivateKey, keys []did.Agree
 		e.Recipients = append(e.Recipients, recipient{Header: recipientHeader{KeyID: key.ID}})
 	}
 	h.Type, h.Ephemeral, h.PartyV = MediaType, jwkOf(ephemeral.PublicKey()), e.recipientsHash()
-	contentKey, err := e.seal(h, content)
+	contentKey, err = e.seal(h, content, contentKey)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -115,12 +115,12 @@ func encrypt(content []byte, h header, sender *ecdh.PrivateKey, keys []did.Agree
 			return nil, nil, err
 		}
 	}
-	envelope, err := encode(e)
+	envelope, err := e.encode()
 	return envelope, contentKey, err
 }
 
-// seal sets the header and the content of e, and returns the new key of the content.
-func (e *jwe) seal(h header, content []byte) (key []byte, err error) {
+// seal sets the header and the content of e, and returns the key of the content. It makes one if key is nil.
+func (e *jwe) seal(h header, content []byte, key ContentKey) (ContentKey, error) {
 	c, err := cipherNamed(h.Cipher)
 	if err != nil {
 		return nil, err
@@ -129,6 +129,9 @@ func (e *jwe) seal(h header, content []byte) (key []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	e.Protected, key = toBase64(protected), random(c.keyBytes)
+	if key == nil {
+		key = random(c.keyBytes)
+	}
+	e.Protected = toBase64(protected)
 	return key, c.seal(e, key, content)
 }

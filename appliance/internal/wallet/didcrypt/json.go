@@ -1,6 +1,7 @@
 package didcrypt
 
 import (
+	"bytes"
 	"encoding/base64"
 	"errors"
 	"strings"
@@ -75,10 +76,13 @@ func (l *list[T]) readItem(in *jsontext.Decoder) error {
 // octets are bytes that JSON has in base64url.
 type octets []byte
 
-func (o octets) MarshalText() ([]byte, error) { return base64.RawURLEncoding.AppendEncode(nil, o), nil }
+func (o octets) AppendText(b []byte) ([]byte, error) {
+	return base64.RawURLEncoding.AppendEncode(b, o), nil
+}
 
 func (o *octets) UnmarshalText(text []byte) (err error) {
-	*o, err = fromBase64(string(text))
+	room := make([]byte, 0, base64.RawURLEncoding.DecodedLen(len(text))+maxTagBytes) // so that a ciphertext opens in place
+	*o, err = base64.RawURLEncoding.Strict().AppendDecode(room, bytes.TrimRight(text, "="))
 	return err
 }
 

@@ -1,9 +1,11 @@
 package didcrypt
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/ecdh"
 	"crypto/sha256"
+	"encoding/base64"
 	"fmt"
 	"slices"
 	"strings"
@@ -54,9 +56,10 @@ type header struct {
 	PartyU      octets         `json:"apu,omitzero"`
 	PartyV      octets         `json:"apv,omitzero"`
 	Ephemeral   jwk            `json:"epk"`
+	Content     loose          `json:"cty,omitzero"`
 	Compression string         `json:"zip,omitzero"`
 	Critical    list[string]   `json:"crit,omitzero"`
-	Part        jsontext.Value `json:"holdmail_part,omitzero"`    // only IsPart reads it
+	Part        jsontext.Value `json:"holdmail_part,omitzero"`
 	Repeats     jsontext.Value `json:"holdmail_repeats,omitzero"` // only the function Repeats reads it
 }
 
@@ -125,6 +128,20 @@ func (e *jwe) parseHeader() (header, error) {
 		return h, because(ErrMalformed, "apv does not match the recipients")
 	}
 	return h, nil
+}
+
+// encode returns e as JSON. It writes the ciphertext itself, which the encoder would copy twice and search for escapes.
+func (e jwe) encode() ([]byte, error) {
+	const name = `"ciphertext":"` // in a string, the quotes would be escaped
+	ciphertext := e.Ciphertext
+	e.Ciphertext = nil
+	frame, err := encode(e)
+	if err != nil {
+		return nil, err
+	}
+	at := bytes.LastIndex(frame, []byte(name)) + len(name)
+	text := append(make([]byte, 0, len(frame)+base64.RawURLEncoding.EncodedLen(len(ciphertext))), frame[:at]...)
+	return append(base64.RawURLEncoding.AppendEncode(text, ciphertext), frame[at:]...), nil
 }
 
 // recipientsHash returns the value of apv, which binds the list of recipients to the envelope.

@@ -46,6 +46,8 @@ type opener struct {
 // If the message is a forward to the same recipient, Open returns the content of the envelope in it, through at
 // most three forwards. The sender of a forward proves nothing about that content.
 //
+// A raw part opens as a message that has nothing but its piece, as an attachment.
+//
 // Its errors are a *SenderError, ErrMalformed, ErrVersion1, ErrUnsupported, ErrNotForUs, ErrDecrypt and
 // ErrFalseSender.
 func Open(envelope []byte, secrets []Secret, lookup Lookup) (Opened, error) {
@@ -89,6 +91,10 @@ func (o *opener) open(envelope []byte, allowed []string) error {
 	content, err := o.decrypt(&e, h)
 	if err != nil {
 		return err
+	}
+	if h.isOfRawPart() {
+		o.Message = Message{Attachments: []Attachment{{Content: content}}}
+		return nil
 	}
 	inner, err := decode[layer](content, "the content")
 	switch {

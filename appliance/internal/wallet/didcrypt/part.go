@@ -23,6 +23,35 @@ func SealPart(file string, number, count int, piece []byte, to did.Party) ([]byt
 	return envelope, err
 }
 
+// rawType is the cty of a raw part, whose plaintext is the piece itself.
+const rawType = "application/octet-stream"
+
+// PartsKeyBytes is the length of the result of NewPartsKey.
+const PartsKeyBytes = 32
+
+// NewPartsKey returns a key for the raw parts of one message.
+func NewPartsKey() ContentKey { return random(PartsKeyBytes) }
+
+// SealRawPart is like SealPart for a recipient whose reader takes raw parts.
+func SealRawPart(piece []byte, key ContentKey, to did.Party) ([]byte, error) {
+	keys, err := usable(to.Agreement, nil)
+	if err != nil {
+		return nil, err
+	}
+	envelope, _, err := encrypt(piece, header{Algorithm: anoncrypt, Cipher: gcm, Content: rawType, Part: []byte("true")}, nil, keys, key)
+	return envelope, err
+}
+
+func (h header) isOfRawPart() bool {
+	return h.Algorithm == anoncrypt && h.Content == rawType && string(h.Part) == "true"
+}
+
+// IsRawPart is like IsPart for a raw one.
+func IsRawPart(envelope io.Reader) bool {
+	h, err := decodeHeader[header](protectedOf(envelope))
+	return err == nil && h.isOfRawPart()
+}
+
 // IsPart reports whether the header of an envelope says that it carries a part of a file, and no message of its own. It
 // decrypts nothing, and stops reading after the header.
 func IsPart(envelope io.Reader) bool {

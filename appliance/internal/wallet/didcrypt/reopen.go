@@ -1,25 +1,30 @@
 package didcrypt
 
-// ContentKey opens one envelope, and no other.
+// ContentKey opens one envelope, or the raw parts of one message.
 type ContentKey []byte
 
 // Reopen returns the message in an envelope of Encrypt to its sender, who cannot unwrap the recipient's key.
 func Reopen(envelope []byte, key ContentKey) (Message, error) {
-	e, err := decode[jwe](envelope, "the envelope")
-	if err != nil {
-		return Message{}, err
-	}
-	h, err := e.parseHeader()
-	if err != nil {
-		return Message{}, err
-	}
-	c, err := cipherNamed(h.Cipher)
-	if err != nil {
-		return Message{}, err
-	}
-	content, err := c.open(&e, key)
+	content, err := ReopenRaw(envelope, key)
 	if err != nil {
 		return Message{}, err
 	}
 	return parseMessage(content)
+}
+
+// ReopenRaw is like Reopen, and returns the plaintext. For an envelope of SealRawPart, that is the piece.
+func ReopenRaw(envelope []byte, key ContentKey) ([]byte, error) {
+	e, err := decode[jwe](envelope, "the envelope")
+	if err != nil {
+		return nil, err
+	}
+	h, err := e.parseHeader()
+	if err != nil {
+		return nil, err
+	}
+	c, err := cipherNamed(h.Cipher)
+	if err != nil {
+		return nil, err
+	}
+	return c.open(&e, key)
 }

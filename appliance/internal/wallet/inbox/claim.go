@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"errors"
+	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -49,6 +50,9 @@ func (c *Claims) Claim(letter Entry, files [][]didcrypt.PartLink) (places [][]st
 	in, ids := c.inbox, idsOf(files)
 	held := in.heldBy(letter)
 	lacking := idsWithout(ids, held)
+	if err := in.checkForRaw(letter, ids, held); err != nil {
+		return placesOf(ids, held), err
+	}
 	if letter.IsNew() || in.Has(letter, incomplete) { // a crash or a full disk may have cut the last claim short
 		if err := c.claimed.add(in, held); err != nil {
 			return placesOf(ids, held), err
@@ -68,6 +72,9 @@ func (c *Claims) Claim(letter Entry, files [][]didcrypt.PartLink) (places [][]st
 	}
 	held = in.heldBy(letter) // another process may have claimed some for the same letter
 	lacking = idsWithout(ids, held)
+	if len(held) > 0 {
+		in.Mark(letter, checked) // the next Claim tries again
+	}
 	if c.Lacks != nil {
 		for id := range lacking {
 			c.Lacks(letter, id)
@@ -247,13 +254,15 @@ func (in Inbox) looseAmong(ids map[string]bool) (partSet, error) {
 }
 
 // isPart reports whether the file of an entry has the header of a part.
-func isPart(e Entry) bool {
+func isPart(e Entry) bool { return hasHeader(e, didcrypt.IsPart) }
+
+func hasHeader(e Entry, matches func(envelope io.Reader) bool) bool {
 	f, err := durable.OpenFile(e.Path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // the flag saves package os four system calls
 	if err != nil {
 		return false
 	}
 	defer f.Close()
-	return didcrypt.IsPart(bufio.NewReader(f))
+	return matches(bufio.NewReader(f))
 }
 
 // take moves parts into the folder of a letter, and remembers them.

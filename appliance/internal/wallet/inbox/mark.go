@@ -51,6 +51,10 @@ const (
 	// incomplete means that a message lacked parts at its last Claim, or that this failed. Claim alone sets and removes it. If it is lost, the
 	// message still claims its parts when it is opened, and before a loose part is removed.
 	incomplete Mark = unopenedFolder + "/*" + partsSuffix
+
+	// checked means that a release that takes raw parts has seen the parts of a message. Claim alone sets it, and it stays. If
+	// it is lost, the message may be printed once more.
+	checked Mark = sendersFolder + "/*" + partsSuffix + "/checked"
 )
 
 const unsavedSuffix = ".unsaved"

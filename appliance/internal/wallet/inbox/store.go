@@ -47,14 +47,19 @@ type Store struct {
 	unsure  bool      // a name may not be on the disk yet
 	failed  error     // of the first write; the envelopes that stay in batch must not be acknowledged
 	damaged error     // of a sync of names; no envelope may be acknowledged
+
+	hasNewParts bool
 }
 
 // Used reports whether the Store has saved an envelope that the inbox did not have.
 func (s *Store) Used() bool { return s.used }
 
-// Reset prepares the Store for another pickup, also after a failure. Used keeps its result.
+// HasNewParts reports whether the Store has saved a part that the inbox did not have.
+func (s *Store) HasNewParts() bool { return s.hasNewParts }
+
+// Reset prepares the Store for another pickup, also after a failure. Used and HasNewParts keep their results.
 func (s *Store) Reset() {
-	*s = Store{Guard: s.Guard, TakesPart: s.TakesPart, inbox: s.inbox, used: s.used}
+	*s = Store{Guard: s.Guard, TakesPart: s.TakesPart, inbox: s.inbox, used: s.used, hasNewParts: s.hasNewParts}
 }
 
 // IsPart reports whether an entry of Add is a part.
@@ -108,7 +113,7 @@ func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
 		return e, false, nil
 	}
 	s.added[e.ID] = true
-	s.used = true
+	s.used, s.hasNewParts = true, s.hasNewParts || isPart
 	s.batch = append(s.batch, pending{folder, e.ID, m.ID, m.Envelope, arrival(m)})
 	// Batches start small and double, so that a slow relay's first messages can be shown before its answer ends.
 	if s.batch.isFull() || len(s.batch) > s.written {
@@ -194,7 +199,15 @@ func (s *Store) arrival(m client.Message) time.Time {
 }
 
 // idOf returns the name of an envelope. It ignores the id that a relay has chosen, which could be another message's.
-func idOf(envelope string) string { return idOfDigest(sha256.Sum256([]byte(envelope))) }
+func idOf(envelope string) string {
+	hash, buffer := sha256.New(), make([]byte, min(len(envelope), 16<<10))
+	for envelope != "" { // without a copy of it all
+		n := copy(buffer, envelope)
+		hash.Write(buffer[:n])
+		envelope = envelope[n:]
+	}
+	return idOfDigest([sha256.Size]byte(hash.Sum(nil)))
+}
 
 func idOfDigest(sum [sha256.Size]byte) string {
 	return uuid.NewHash(sha256.New(), uuid.Nil, sum[:], 8).String()

@@ -12,7 +12,6 @@ import (
 	"math"
 	"net"
 	"os"
-	"runtime/debug"
 	"sync"
 	"time"
 
@@ -52,7 +51,7 @@ func (i Inbox) Validate() error {
 
 // Run prints a link, and serves the page until ctx ends or the identity is replaced.
 func (i Inbox) Run(ctx context.Context, version cli.Version) error {
-	debug.SetGCPercent(wallet.FrugalGC)
+	wallet.CollectFrugally(ctx)
 	ctx, stop := cli.UntilHangup(ctx)
 	defer stop()
 	s, err := newServer(ctx, i.FetchFlags, version)

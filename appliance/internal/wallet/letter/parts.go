@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+	"sync"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
@@ -33,12 +34,23 @@ func (p *Parts) Bytes() (sum int64) {
 	return sum
 }
 
-// WriteTo writes the content, and keeps one part in memory. At a wrong part it stops with ErrIncomplete.
+// WriteTo writes the content. It opens the next part meanwhile, and keeps no other in memory. At a wrong part it stops with
+// ErrIncomplete.
 func (p *Parts) WriteTo(w io.Writer) (written int64, err error) {
+	var opening sync.WaitGroup
+	defer opening.Wait()
+	var next []byte
+	var errNext error
 	for i := range p.links {
-		content, err := p.Open(i)
+		if opening.Wait(); i == 0 {
+			next, errNext = p.Open(0)
+		}
+		content, err := next, errNext
 		if err != nil {
 			return written, err
+		}
+		if i+1 < len(p.links) {
+			opening.Go(func() { next, errNext = p.Open(i + 1) })
 		}
 		n, err := w.Write(content)
 		written += int64(n)

@@ -37,6 +37,12 @@ type Upload struct {
 	Bytes    int64    `json:"bytes"` // of the text and the files
 	Parts    []Part   `json:"parts"`
 	Progress Progress `json:"progress,omitzero"`
+	// IsRaw means that only a reader that takes raw parts can open these.
+	IsRaw bool `json:"raw,omitzero"`
+	// Keys has the content keys of raw parts and of their letter, encrypted for the sender's identity if there is one.
+	Keys []byte `json:"keys,omitzero"`
+	// Start is where the first part begins in the file. Before it lie the parts that these have replaced.
+	Start int64 `json:"start,omitzero"`
 }
 
 // Part describes the envelope of a part.
@@ -52,7 +58,8 @@ type Progress map[string]Confirmed
 type Confirmed struct {
 	Parts int       `json:"parts"`
 	Since time.Time `json:"since"` // when it confirmed the first
-	// Receipt is the relay's newest, with which it can tell that it has lost one of these parts. It is "" at an older relay.
+	// Receipt has the relay's newest receipts, joined by commas. With them it can tell that it has lost one of these parts. It
+	// is "" at an older relay.
 	Receipt string `json:"receipt,omitzero"`
 }
 
@@ -62,6 +69,14 @@ func (u *Upload) Size() int64 {
 		return 0
 	}
 	return u.offset(len(u.Parts))
+}
+
+// End returns where the last part ends in the file. It is 0 for a nil Upload.
+func (u *Upload) End() int64 {
+	if u == nil {
+		return 0
+	}
+	return u.Start + u.Size()
 }
 
 func (u *Upload) offset(part int) (sum int64) {
@@ -89,36 +104,45 @@ func (u *Upload) isValid() bool {
 			return false
 		}
 	}
-	return len(u.Parts) > 0 && !slices.ContainsFunc(u.Parts, func(p Part) bool { return p.Size <= 0 || p.Size > maxFile })
+	return len(u.Parts) > 0 && u.Start >= 0 && !slices.ContainsFunc(u.Parts, func(p Part) bool { return p.Size <= 0 || p.Size > maxFile })
 }
 
-// SaveParts replaces the parts in the slot, and holds one in memory at a time. They are on the disk when it returns
-// without an error, and are removed after one. Unlock removes them unless a letter with them was saved.
-func (s *Slot) SaveParts(envelopes iter.Seq2[[]byte, error]) (parts []Part, err error) {
+// SaveParts writes the parts of an upload from u.Start on, and holds one in memory at a time. It adds each to u.Parts once
+// Part can read it, before it takes the next. They are on the disk when it returns without an error, and are removed after
+// one. Unlock removes them unless a letter with them was saved.
+func (s *Slot) SaveParts(u *Upload, envelopes iter.Seq2[[]byte, error]) (err error) {
 	if err := s.inPlace(); err != nil {
-		return nil, err
+		return err
 	}
-	f, err := owned.OpenFile(s.box.path(s.id+partsSuffix), os.O_WRONLY|os.O_TRUNC)
+	path := s.box.path(s.id + partsSuffix)
+	f, err := owned.OpenFile(path, os.O_WRONLY)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	s.isChanged = true
 	defer func() {
-		if err = cmp.Or(err, f.Close()); err != nil {
+		switch err = cmp.Or(err, f.Close()); {
+		case err != nil && u.Start > 0:
+			os.Truncate(path, u.Start) // what stays goes with the letter
+		case err != nil:
 			s.box.removeParts(s.id) // Unlock tries again
 		}
 	}()
+	if err := f.Truncate(u.Start); err != nil {
+		return err
+	}
+	out := io.NewOffsetWriter(f, u.Start)
 	for envelope, err := range envelopes {
 		if err != nil {
-			return nil, err
+			return err
 		}
-		if _, err := f.Write(envelope); err != nil {
-			return nil, err
+		if _, err := out.Write(envelope); err != nil {
+			return err
 		}
 		sum := sha256.Sum256(envelope)
-		parts = append(parts, Part{sum[:], int64(len(envelope))})
+		u.Parts = append(u.Parts, Part{sum[:], int64(len(envelope))})
 	}
-	return parts, f.Sync()
+	return f.Sync()
 }
 
 // Part returns the envelope of a part, counted from 0. The error may be ErrDamagedPart, or that of CheckParts. The file is open
@@ -130,7 +154,7 @@ func (s *Slot) Part(u *Upload, i int) ([]byte, error) {
 	}
 	defer f.Close()
 	envelope := make([]byte, u.Parts[i].Size)
-	if _, err := f.ReadAt(envelope, u.offset(i)); err != nil && err != io.EOF {
+	if _, err := f.ReadAt(envelope, u.Start+u.offset(i)); err != nil && err != io.EOF {
 		return nil, fmt.Errorf("its files cannot be read in the outbox: %w", err)
 	}
 	if sum := sha256.Sum256(envelope); !bytes.Equal(sum[:], u.Parts[i].Digest) {

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime/debug"
 	"strings"
 	"sync"
 
@@ -68,7 +67,7 @@ func (r Read) Validate() error {
 
 // Run prints the mail, and tries the letters in the outbox again.
 func (r Read) Run(ctx context.Context) error {
-	debug.SetGCPercent(wallet.FrugalGC)
+	wallet.CollectFrugally(ctx)
 	ctx = cli.ShowTransfers(ctx)
 	r.Notify = notice.Print
 	reading := r.reading()

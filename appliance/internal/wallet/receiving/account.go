@@ -84,6 +84,7 @@ func (a account) connect(ctx context.Context, address string) (relay *client.Cli
 	}
 	if err == nil {
 		relay.MaxAnswer = int64(a.flags.MaxAnswer)
+		relay.RawParts = !isOfWallet(a.owner) // no other wallet opens them
 		wallet.OneOf(max(1, len(a.relays)), relay, address)
 	}
 	return relay, err

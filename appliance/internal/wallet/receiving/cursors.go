@@ -13,6 +13,8 @@ const cursorLifetime = time.Hour
 type cursor struct {
 	after string    // the id of a message, or "" for the start
 	since time.Time // when the last fetch from the start began
+	// isUnmarked means that the relay has not been told yet that the parts before the cursor are saved.
+	isUnmarked bool
 }
 
 // cursors has a cursor for each mailbox. A nil one remembers nothing.

@@ -178,9 +178,10 @@ func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox
 	mailbox := c.sourceAt(relay)
 	from := c.cursors.take(mailbox, wait > 0, time.Now())
 	s := c.newSorter(c.guarded(store), relay)
+	s.visit.isUnmarked = from.isUnmarked
 	err := s.visit.run(ctx, mailbox, from.after, wait)
 	if err == nil || errors.Is(err, errNoRoom) {
-		c.cursors.put(mailbox, cursor{s.after, from.since})
+		c.cursors.put(mailbox, cursor{s.after, from.since, s.visit.isUnmarked})
 	}
 	if s.forWallet > 0 {
 		c.Notify.Tell("new messages that stay at the relay for your wallet: %d", s.forWallet)

@@ -85,7 +85,7 @@ func TestAPlaceIsForgotten(t *testing.T) {
 		"after an hour":            {true, 2 * cursorLifetime, ""},
 	} {
 		var p cursors
-		p.put("mailbox", cursor{"id", start})
+		p.put("mailbox", cursor{after: "id", since: start})
 		got, afterFailure := p.take("mailbox", tt.resume, start.Add(tt.later)), p.take("mailbox", true, start)
 		if got.after != tt.want || afterFailure.after != "" {
 			t.Errorf("%s: the place is %q, then %q; want %q, then none", name, got.after, afterFailure.after, tt.want)

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
@@ -24,6 +26,9 @@ const (
 	// The pause between two calls grows from minPause to maxPause while a relay fails or does not wait.
 	minPause = 500 * time.Millisecond
 	maxPause = 15 * time.Second
+	// quickCalls is how many calls for the next parts of a file may follow without a pause. After that, they begin minPause
+	// apart, which stays within a relay's usual rate limit.
+	quickCalls = 40
 	// lossesInterval is the time between two calls that also ask for losses, which cost the relay a read.
 	lossesInterval = 5 * time.Minute
 	// fileInterval is the time between two looks of --follow at the identity file.
@@ -117,6 +122,7 @@ func (c collector) watch(ctx context.Context, address string, fetched func(began
 	var asked time.Time        // when the relay was last asked for losses
 	var warning sync.WaitGroup // a warning of losses may wait for other relays, and the next fetch does not
 	defer warning.Wait()
+	quick := rate.NewLimiter(rate.Every(minPause), quickCalls)
 	for pause := minPause; ; pause = min(2*pause, maxPause) {
 		start := time.Now()
 		store := c.inbox.Store()
@@ -168,6 +174,10 @@ func (c collector) watch(ctx context.Context, address string, fetched func(began
 		}
 		if first && err == nil {
 			pause = minPause / 2 // the first call that waits follows at once
+			continue
+		}
+		if err == nil && store.HasNewParts() && quick.Wait(ctx) == nil {
+			pause = minPause / 2
 			continue
 		}
 		if times.Sleep(ctx, max(pause, retryAfter(err))) != nil {

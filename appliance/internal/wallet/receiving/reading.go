@@ -89,7 +89,10 @@ func (r Reading) Show(ctx context.Context, screen Screen) error {
 	d := r.newDisplay(ctx, c, screen, earlier)
 	defer d.finish(ctx)
 	if len(r.Numbers) == 0 {
-		if err := c.withInbox(func() error { return d.saveUnsaved(ctx) }); err != nil {
+		if err := c.withInbox(func() error {
+			d.markUnjoined()
+			return d.saveUnsaved(ctx)
+		}); err != nil {
 			return err
 		}
 	}

@@ -38,6 +38,7 @@ type visit struct {
 	isFull     bool              // the disk has no room for further parts
 	lacking    map[string]string // for the parts that the inbox lacks, the id of the letter that links to each
 	wanted     map[string]bool   // the ids of the parts that the next pass downloads again
+	isUnmarked bool              // markRead is due
 }
 
 // run fetches the messages after a cursor, or all if that is "".
@@ -55,12 +56,15 @@ func (v *visit) run(ctx context.Context, mailbox, after string, wait time.Durati
 		defer cancel()
 		v.take(ctx, v.left.Parts) // a failure only repeats downloads
 	}
-	if slices.Equal(before.Parts, v.left.Parts) {
-		return err
+	if !slices.Equal(before.Parts, v.left.Parts) {
+		v.withInboxFolder(func() error { return v.inbox.KeepLeft(mailbox, v.left) }) // a failure only repeats downloads
+		v.isUnmarked = true
 	}
-	v.withInboxFolder(func() error { return v.inbox.KeepLeft(mailbox, v.left) }) // a failure only repeats downloads
-	if err == nil {
+	// While parts keep coming, the round trip would leave the line idle, and their letter makes it needless.
+	isFollowingUpload := wait > 0 && v.sorter.store.HasNewParts()
+	if v.isUnmarked && err == nil && !isFollowingUpload {
 		v.markRead(ctx)
+		v.isUnmarked = false
 	}
 	return err
 }

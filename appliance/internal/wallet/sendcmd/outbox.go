@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime/debug"
 	"text/tabwriter"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli"
@@ -58,7 +57,7 @@ func (o Outbox) Run(ctx context.Context) error {
 		if err := p.Revive(o.IDs); err != nil {
 			return err
 		}
-		debug.SetGCPercent(wallet.FrugalGC)
+		wallet.CollectFrugally(ctx)
 		p.Attended = wallet.IsTerminal(os.Stderr)
 		return cli.Interrupted(ctx, p.SendWaiting(cli.ShowTransfers(ctx)))
 	case len(o.Cancel) > 0:

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime/debug"
 	"slices"
 	"strings"
 
@@ -96,7 +95,7 @@ func (s Send) Run(ctx context.Context) error {
 
 // write reads the text and the files, and sends them in a thread, which may be "".
 func (s Send) write(ctx context.Context, to contacts.Contact, thread string) error {
-	debug.SetGCPercent(wallet.FrugalGC)
+	wallet.CollectFrugally(ctx)
 	ctx = cli.ShowTransfers(ctx)
 	defer s.warnOfUnreadInput(os.Stdin) // a program that writes to the pipe has time to start meanwhile
 	var kept spool

@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/network/zstdcoding"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
@@ -26,7 +27,10 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
 
-const roomyOffer = `{"uploadLimit":5242880,"room":268435456,"lifetime":604800}`
+const (
+	roomyOffer = `{"uploadLimit":5242880,"room":268435456,"lifetime":604800}`
+	rawOffer   = `{"uploadLimit":5242880,"room":268435456,"lifetime":604800,"rawParts":true,"encodings":["zstd"]}`
+)
 
 var (
 	errorPage   = answer{status: 404, body: "<html>"}
@@ -40,15 +44,17 @@ type request struct {
 	kind    byte
 	digest  [sha256.Size]byte
 	repeats [sha256.Size]byte // the digest of an earlier envelope that it names
+	isRaw   bool              // it is a raw part
 	*http.Request
 }
 
 // arrival is a message that a formRelay has stored.
 type arrival struct {
 	didcrypt.Opened
-	text   string
-	digest [sha256.Size]byte
-	files  [][]byte // nil for one whose parts the relay lacks
+	text    string
+	digest  [sha256.Size]byte
+	repeats [sha256.Size]byte
+	files   [][]byte // nil for one whose parts the relay lacks
 }
 
 // formRelay is a relay with a form, which opens what it stores.
@@ -87,11 +93,15 @@ func (f *formRelay) receipt() (receipt string) {
 // refusesReceipt reports whether a request has a receipt from before the last loss.
 func (f *formRelay) refusesReceipt(r *http.Request) bool {
 	given := r.Header.Get("Holdmail-Receipt")
-	return given != "" && given != f.receipt()
+	return given != "" && slices.ContainsFunc(strings.Split(given, ","), func(r string) bool { return r != f.receipt() })
 }
 
 func (f *formRelay) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	envelope, err := io.ReadAll(r.Body)
+	body := io.Reader(r.Body)
+	if r.Header.Get("Content-Encoding") == zstdcoding.Name {
+		body = zstdcoding.NewReader(body)
+	}
+	envelope, err := io.ReadAll(body)
 	if err != nil {
 		return
 	}
@@ -104,7 +114,7 @@ func (f *formRelay) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case len(envelope) == 0:
 		q.kind = 'e'
 	case didcrypt.IsPart(bytes.NewReader(envelope)):
-		q.kind = 'p'
+		q.kind, q.isRaw = 'p', didcrypt.IsRawPart(bytes.NewReader(envelope))
 	case len(files) == 0:
 		q.kind = 't'
 	case slices.ContainsFunc(files, func(a didcrypt.Attachment) bool { return a.Parts() != nil }):
@@ -144,7 +154,7 @@ func (f *formRelay) store(q request, opened didcrypt.Opened) {
 		f.parts[q.digest] = opened.Message.Attachments[0].Content
 		return
 	}
-	m := arrival{Opened: opened, digest: q.digest}
+	m := arrival{Opened: opened, digest: q.digest, repeats: q.repeats}
 	m.text, _ = opened.Message.Text()
 	for _, a := range opened.Message.Attachments {
 		content := append([]byte{}, a.Content...)
@@ -221,7 +231,15 @@ type uploading struct {
 	relays     []*formRelay
 }
 
-func newUploading(t *testing.T, relays int) (u uploading) {
+// newUploading returns a sender that posts one part at a time, so that the requests have one order.
+func newUploading(t *testing.T, relays int) uploading {
+	usual := maxInFlight
+	maxInFlight = 1
+	t.Cleanup(func() { maxInFlight = usual })
+	return newUploadingAtOnce(t, relays)
+}
+
+func newUploadingAtOnce(t *testing.T, relays int) (u uploading) {
 	var urls []string
 	for range relays {
 		f := &formRelay{offer: roomyOffer, parts: map[[sha256.Size]byte][]byte{}}

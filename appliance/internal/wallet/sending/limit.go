@@ -18,7 +18,11 @@ func MessageLimit(o transport.Offer) int64 {
 	if !takesParts(o) {
 		return EnvelopeLimit(o)
 	}
-	return max(EnvelopeLimit(o), int64(min(*o.Room*0.55, MaxDraftBytes)))
+	share := 0.55 // of the room, which counts envelopes
+	if o.RawParts {
+		share = 0.73
+	}
+	return max(EnvelopeLimit(o), int64(min(*o.Room*share, MaxDraftBytes)))
 }
 
 func takesParts(o transport.Offer) bool {

@@ -26,8 +26,15 @@ import (
 //   - What waits or was killed arrives without its command, also if it began whole. Nothing follows a cancellation.
 //   - What was given up can be tried again, unless it is damaged.
 //   - No parts stay without a letter.
+//   - A relay gets raw parts only while its offer announces them.
+//
+// With several posts at a time, a refusal breaks off the others, whose parts may therefore go again.
 func TestTheOutboxKeepsItsPromisesForParts(t *testing.T) {
-	u := newUploading(t, 2)
+	t.Run("one at a time", func(t *testing.T) { checkHistories(t, newUploading(t, 2)) })
+	t.Run("several at a time", func(t *testing.T) { checkHistories(t, newUploadingAtOnce(t, 2)) })
+}
+
+func checkHistories(t *testing.T, u uploading) {
 	wallettest.Printed(t, func() error {
 		rapid.Check(t, func(rt *rapid.T) {
 			u.Mail = t.TempDir()
@@ -87,9 +94,11 @@ func (h *history) run(troubles []trouble, run func(context.Context) error) (isKi
 	defer interrupt()
 	var atKill string
 	var cancelling sync.WaitGroup
-	isCancelled := false
+	isCancelled, isAlone := false, maxInFlight == 1
 	for i, f := range h.relays {
 		posts := 0
+		offer := rapid.SampledFrom([]string{rawOffer, roomyOffer}).Draw(h.rt, "offer")
+		f.change(func() { f.offer = offer })
 		f.answerWith(func(q request) answer {
 			h.mu.Lock()
 			defer h.mu.Unlock()
@@ -98,9 +107,11 @@ func (h *history) run(troubles []trouble, run func(context.Context) error) (isKi
 				return errorPage
 			case q.kind == 'w':
 				return proxyLimit
-			case isCancelled && q.kind != 'g':
+			case q.isRaw && offer != rawOffer:
+				h.rt.Errorf("relay %d gets a raw part that it has not announced", i)
+			case isCancelled && q.kind != 'g' && (isAlone || q.kind != 'p'):
 				h.rt.Errorf("%c is posted after a cancellation", q.kind)
-			case q.kind == 'p' && h.confirmed[f.url][q.digest]:
+			case q.kind == 'p' && h.confirmed[f.url][q.digest] && isAlone:
 				h.rt.Errorf("relay %d gets a part again that it has confirmed", i)
 			}
 			isHit := troubles[i].After < 0 || q.kind != 'g' && posts >= troubles[i].After
@@ -172,7 +183,7 @@ func (h *history) check(isSent bool) {
 			if !m.is(h.draft) {
 				h.rt.Fatalf("relay %d has got a letter without all its parts", i)
 			}
-			if h.letter != nil && *h.letter != m.digest {
+			if h.letter != nil && *h.letter != m.digest && *h.letter != m.repeats {
 				h.rt.Fatal("the message has arrived with other bytes, so it is shown twice")
 			}
 			h.letter = &m.digest

@@ -66,12 +66,21 @@ func (p *parcel) shapeAt(ctx context.Context, route did.Route) (shape, error) {
 		return whole, nil
 	}
 	if err == nil {
-		err = checkRoom(offer, route, p.messageBytes())
+		err = p.chooseForParts(offer, route)
 	}
 	if err != nil {
 		return unfitting, err
 	}
 	return inParts, nil
+}
+
+// chooseForParts makes a route the one for which new parts are made, unless it has no room for them.
+func (p *parcel) chooseForParts(offer transport.Offer, route did.Route) error {
+	err := checkRoom(offer, route, p.messageBytes())
+	if err == nil {
+		p.taker = p.relayOf(route)
+	}
+	return err
 }
 
 // choose asks the relays in order, once each, until one takes a new draft.
@@ -108,6 +117,7 @@ func (d Draft) leastEnvelope() int64 { return d.fileBytes()*16/9 + int64(len(d.T
 // relay is what one try knows of a route.
 type relay struct {
 	line       *transport.Line
+	flight     flight
 	offer      *transport.Offer // nil until the relay has given one
 	takesWhole bool             // as far as the relay has shown before a post
 	restarts   int              // how often its parts were too old, or lost
@@ -118,7 +128,8 @@ func (p *parcel) relayOf(route did.Route) *relay {
 		p.relays = map[string]*relay{}
 	}
 	if p.relays[route.URI] == nil {
-		p.relays[route.URI] = &relay{line: p.LineTo(route.URI)}
+		line := p.LineTo(route.URI)
+		p.relays[route.URI] = &relay{line: line, flight: flight{line: line}}
 	}
 	return p.relays[route.URI]
 }
@@ -126,6 +137,7 @@ func (p *parcel) relayOf(route did.Route) *relay {
 // hangUp ends the connections to the relays.
 func (p *parcel) hangUp() {
 	for _, r := range p.relays {
+		r.flight.stop()
 		r.line.Close()
 	}
 }

@@ -69,6 +69,9 @@ func (o *ownLetter) send(ctx context.Context, p Retrier) error {
 	default:
 		o.endFirstTry(sent.NotSent)
 	}
+	if err != nil {
+		o.hangUp() // a part may be under way
+	}
 	isForRecipient := func(l outbox.Letter) bool { return l.To.Canonical() == o.to.DID.Canonical() }
 	isOlder := func(l outbox.Letter) bool {
 		return l.ID != id && isForRecipient(l) && !(o.earlier.IsOpen() && l.Since.After(o.earlier.Since))
@@ -183,7 +186,10 @@ func (o *ownLetter) packAnew(ctx context.Context) error {
 	if c.shape == unfitting {
 		return c.held.err
 	}
+	o.isFirst = c.shape == inParts && !o.leavesUpload && len(o.openLetters(o.retrier)) == 0
+	defer o.headStart.end() // the upload goes on with its posts
 	err := o.untimed(func() error { return o.pack(ctx, c.shape) })
+	o.isFirst = false
 	switch {
 	case err != nil && c.shape == sealed:
 		return notKept(c.held.err, err)

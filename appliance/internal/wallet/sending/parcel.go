@@ -9,7 +9,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
-	"github.com/holdmail/holdmail/storage/durable"
 )
 
 // maxLetterBytes limits the envelope that follows the parts, so that it passes wherever they have.
@@ -37,6 +36,9 @@ type parcel struct {
 	isPatient    bool          // parts wait for the rate limit
 	retry        time.Duration // how long each envelope of an upload is retried
 	relays       map[string]*relay
+	taker        *relay // the last one that has had room for the message in parts, or nil
+	isFirst      bool   // no letter must go before this one, so its parts may go to taker while they are made
+	headStart    headStart
 }
 
 // size returns the size of the envelope and of any parts, in bytes.
@@ -65,10 +67,7 @@ func (p *parcel) pack(ctx context.Context, s shape) (err error) {
 	case sealed:
 		envelope, err = p.seal(p.draft)
 	case inParts:
-		upload = &outbox.Upload{Bytes: p.draft.Bytes()}
-		if upload.Parts, err = p.cut(ctx); err == nil {
-			envelope, _, err = p.encrypt(p.draft, p.party, upload.Parts)
-		}
+		upload, envelope, err = p.packInParts(ctx)
 	default:
 		envelope, key, err = p.encrypt(p.draft, p.party, nil)
 	}
@@ -94,45 +93,6 @@ func (p *parcel) repack(ctx context.Context, s shape) error {
 		return err
 	}
 	return nil
-}
-
-// cut encrypts the files of the draft, and saves them as parts.
-func (p *parcel) cut(ctx context.Context) ([]outbox.Part, error) {
-	if p.slot == nil {
-		return nil, p.unsaved(p.errSave)
-	}
-	task := p.Notify.Begin("encrypting", p.draft.Bytes())
-	defer task.End()
-	var done int64
-	var errRead error
-	parts, err := p.slot.SaveParts(func(yield func([]byte, error) bool) {
-		for i := range p.draft.files {
-			f, number := &p.draft.files[i], 0
-			for piece, err := range f.pieces(ctx) {
-				var envelope []byte
-				if number++; err == nil {
-					envelope, err = didcrypt.SealPart(f.name, number, f.countParts(), piece, p.party)
-				}
-				if errRead = err; !yield(envelope, err) {
-					return
-				}
-				done += int64(len(piece))
-				task.Move("encrypting", done)
-			}
-		}
-	})
-	if err != nil && errRead == nil {
-		return nil, p.unsaved(err)
-	}
-	return parts, err
-}
-
-// unsaved returns the error for a letter in parts that the outbox cannot take.
-func (p *parcel) unsaved(why error) error {
-	if durable.IsFull(why) {
-		return fmt.Errorf("nothing was sent, because the encrypted files need %s in the outbox: %w", roundedUp(p.draft.leastEnvelope()), why)
-	}
-	return fmt.Errorf("nothing was sent, because large files go through the outbox: %w", why)
 }
 
 // checkLetter returns an error if the envelope that would follow the draft's parts cannot be sent. It removes the times of

@@ -21,6 +21,8 @@ const (
 	// The progress is saved after so many parts, and on a slow line after so long, because others show it.
 	partsPerSave = 8
 	saveInterval = 2 * time.Second
+	// progressInterval is the time between two reports of how far the posts have got.
+	progressInterval = 100 * time.Millisecond
 	// rateLimitPause is the pause after a refusal of the rate limit. Each refusal wastes the upload of a part.
 	rateLimitPause = 15 * time.Second
 	// maxRateLimitWait is how long one envelope waits for the rate limit, so that no relay holds a command for good.
@@ -48,23 +50,43 @@ type uploader struct {
 	// end ends the upload at all relays.
 	end context.CancelCauseFunc
 	// command ends only with the command. The post of the letter is not broken off otherwise, so that its outcome is known.
-	command   context.Context
-	saved     time.Time // when the progress was last saved, or the upload began
-	isUnsaved bool      // the progress has changed
-	hasMoved  bool      // a relay has confirmed a part
-	isLast    bool      // the letter had expired before its upload began, and this is its last try
+	command     context.Context
+	saved       time.Time // when the progress was last saved, or the upload began
+	isUnsaved   bool      // the progress has changed
+	hasMoved    bool      // a relay has confirmed a part
+	needsReseal bool      // a relay would take the letter if its parts were not raw
+	isLast      bool      // the letter had expired before its upload began, and this is its last try
 }
 
-// upload makes one try for a letter in parts. It begins with the relay that has most of them.
-func (p *parcel) upload(command context.Context) try {
+// upload makes one try for a letter in parts.
+func (p *parcel) upload(ctx context.Context) try {
 	if p.leavesUpload {
 		return try{}
 	}
+	t, needsReseal := p.uploadAsItIs(ctx)
+	if !needsReseal {
+		return t
+	}
+	if err := p.reseal(ctx); err != nil {
+		t.err = cli.Temporary(cli.Interrupted(ctx, err))
+		return t
+	}
+	t, _ = p.uploadAsItIs(ctx)
+	return t
+}
+
+// uploadAsItIs begins with the relay that has most of the parts.
+func (p *parcel) uploadAsItIs(command context.Context) (_ try, needsReseal bool) {
 	if p.letter.Upload.Progress == nil {
 		p.letter.Upload.Progress = outbox.Progress{}
 	}
 	ctx, end := context.WithCancelCause(command)
 	u := uploader{parcel: p, Upload: p.letter.Upload, end: end, command: command, saved: time.Now(), isLast: p.isLastTry() && len(p.letter.Upload.Progress) == 0}
+	for uri, r := range p.relays {
+		if r.flight.has.Parts > 0 { // from the head start
+			u.record(uri)
+		}
+	}
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	defer end(nil)
@@ -86,7 +108,7 @@ func (p *parcel) upload(command context.Context) try {
 		t.err = cli.Temporary(t.err)
 	}
 	t.hasMoved = u.hasMoved
-	return t
+	return t, u.needsReseal && t.err != nil && ctx.Err() == nil
 }
 
 // check ends the upload if it is cancelled or too late.
@@ -117,13 +139,14 @@ func (u *uploader) saveProgress() {
 
 // postAll posts all that a relay lacks. The delay of the result is that of the last call.
 func (u *uploader) postAll(ctx context.Context, route did.Route) try {
-	t := timed(func() error {
-		offer, err := u.offerOf(ctx, route)
-		if err != nil {
-			return err
-		}
-		return checkRoom(offer, route, u.Bytes)
-	})
+	f := &u.relayOf(route).flight
+	f.has = u.Progress[route.URI]
+	defer func() {
+		f.stop()
+		u.record(route.URI)
+		f.has = outbox.Confirmed{} // the letter may get other parts
+	}()
+	t := timed(func() error { return u.checkOffer(ctx, route) })
 	for isSent := false; t.err == nil && !isSent; {
 		t = u.patiently(ctx, route, func() (err error) {
 			isSent, err = u.postNext(ctx, route)
@@ -131,6 +154,28 @@ func (u *uploader) postAll(ctx context.Context, route did.Route) try {
 		})
 	}
 	return t
+}
+
+// checkOffer returns an error unless a relay takes the parts as they are.
+func (u *uploader) checkOffer(ctx context.Context, route did.Route) error {
+	offer, err := u.offerOf(ctx, route)
+	if err != nil {
+		return err
+	}
+	offer.RawParts = offer.RawParts && u.IsRaw
+	if err := checkRoom(offer, route, u.Bytes); err != nil || offer.RawParts == u.IsRaw {
+		return err
+	}
+	u.taker, u.needsReseal = u.relayOf(route), true
+	return unfit{errNotRaw}
+}
+
+// record copies what a relay has confirmed from its flight into the progress.
+func (u *uploader) record(uri string) {
+	if has := u.relays[uri].flight.has; has != u.Progress[uri] {
+		u.hasMoved = u.hasMoved || has.Parts > 0
+		u.Progress[uri], u.isUnsaved = has, true
+	}
 }
 
 // patiently repeats a post while the rate limit refuses it, and for the time of --retry after any other temporary error.
@@ -166,7 +211,7 @@ func (u *uploader) postNext(ctx context.Context, route did.Route) (isSent bool, 
 		_, err = r.line.SendAfter(u.task.Upload(u.command, u.Bytes, u.Bytes), u.envelope, has.Receipt)
 		isSent = err == nil
 	default:
-		err = u.postPart(ctx, route, has)
+		err = u.postPart(ctx, route)
 	}
 	if errors.Is(err, transport.ErrPartsLost) {
 		return false, u.restart(route, err)
@@ -174,22 +219,31 @@ func (u *uploader) postNext(ctx context.Context, route did.Route) (isSent bool, 
 	return isSent, err
 }
 
-// postPart posts the part after those that a relay has.
-func (u *uploader) postPart(ctx context.Context, route did.Route, has outbox.Confirmed) error {
-	part, err := u.slot.Part(u.Upload, has.Parts)
-	if err != nil {
-		u.fail(err)
+// postPart returns once a relay has answered the post of the part after those that it has. Later ones are under way by then,
+// unless it has failed.
+func (u *uploader) postPart(ctx context.Context, route did.Route) error {
+	f := &u.relayOf(route).flight
+	f.fill(ctx, u.slot, *u.Upload)
+	for hasEnded := false; !hasEnded; {
+		u.task.Move("sending", f.written(u.Upload))
+		select {
+		case <-f.firstEnded():
+			hasEnded = true
+		case <-time.After(progressInterval):
+		case <-ctx.Done(): // the posts of the head start end only with the command
+			return context.Cause(ctx)
+		}
+	}
+	err := f.takeFirst()
+	if unread, ok := errors.AsType[outboxError](err); ok {
+		u.fail(unread.error)
 		return context.Cause(ctx)
 	}
-	ctx = u.task.Upload(ctx, u.BytesIn(has.Parts), u.BytesIn(has.Parts+1))
-	if has.Receipt, err = u.relayOf(route).line.SendAfter(ctx, part, has.Receipt); err != nil {
+	if err != nil {
 		return err
 	}
-	if has.Parts++; has.Parts == 1 {
-		has.Since = time.Now().Round(0) // wall-clock time, so that system sleep counts
-	}
-	u.Progress[route.URI], u.isUnsaved, u.hasMoved = has, true, true
-	if has.Parts%partsPerSave == 0 || time.Since(u.saved) >= saveInterval {
+	u.record(route.URI)
+	if f.has.Parts%partsPerSave == 0 || time.Since(u.saved) >= saveInterval {
 		u.saveProgress()
 	}
 	return nil
@@ -201,6 +255,8 @@ func (u *uploader) restart(route did.Route, why error) error {
 	if r.restarts++; r.restarts > 1 {
 		return unfit{fmt.Errorf("%w (%s)", why, relayAt(route))}
 	}
-	u.Progress[route.URI], u.isUnsaved = outbox.Confirmed{}, true
+	r.flight.stop()
+	r.flight.has = outbox.Confirmed{}
+	u.record(route.URI)
 	return nil
 }

@@ -424,7 +424,9 @@ func TestAFileThatChangesLeavesNothing(t *testing.T) {
 		return io.NopCloser(strings.NewReader(strings.Repeat("x", (MaxWholeBytes+1)/readings/readings/readings))), nil
 	})
 	wallettest.WantError(t, u.send(t, d), "has changed")
-	u.want(t, "g")
+	if kinds, arrivals := u.take(); strings.TrimRight(kinds, "p") != "g" || len(arrivals) > 0 {
+		t.Errorf("the relay had the requests %q and got %d messages; want nothing but the first parts", kinds, len(arrivals))
+	}
 	u.wantFiles(t)
 }
 

@@ -22,7 +22,12 @@ func (p *parcel) postWhole(ctx context.Context) (t try, next shape) {
 	send := c.routeSender(p.party.ID, p.envelope)
 	t = c.overRoutes(ctx, p.party.Routes, p.retrier.Silences, func(route did.Route) try {
 		return timed(func() (err error) {
-			next, err = p.tryRoute(ctx, route, func() error { return send(ctx, route) })
+			next, err = p.tryRoute(ctx, route, func() error {
+				if r := p.relayOf(route); r.offer != nil && c.goesStraightTo(route) { // it knows the content coding
+					return r.line.Send(ctx, p.envelope)
+				}
+				return send(ctx, route)
+			})
 			return err
 		})
 	})
@@ -44,15 +49,16 @@ func (p *parcel) tryRoute(ctx context.Context, route did.Route, send func() erro
 	return inParts, nil
 }
 
+func (c letterSender) goesStraightTo(route did.Route) bool { return c.Via == "" && !hasMediator(route) }
+
 // sendOrProbe posts the envelope. Some proxies end a request above their size limit with a 502 or a reset, as in an
 // outage. It counts as a refusal of the size if that happens twice, and the relay answers an empty post after each.
 func (p *parcel) sendOrProbe(ctx context.Context, route did.Route, send func() error) (err error) {
-	isDirect := p.Via == "" && !hasMediator(route)
 	for range 2 {
 		err = send()
 		failure := transport.FailureIn(err)
 		isCut := failure.MayHaveArrived && failure.Verdict == verdict.NoWord && len(p.envelope) > maxLetterBytes
-		if !isCut || !isDirect || p.relayOf(route).line.Probe(ctx) != transport.Present {
+		if !isCut || !p.goesStraightTo(route) || p.relayOf(route).line.Probe(ctx) != transport.Present {
 			return err
 		}
 	}
@@ -64,7 +70,7 @@ func (p *parcel) sendOrProbe(ctx context.Context, route did.Route, send func() e
 func (p *parcel) checkPartsAfter(ctx context.Context, route did.Route, refusal error) error {
 	offer, err := p.offerOf(ctx, route)
 	if err == nil {
-		err = checkRoom(offer, route, p.messageBytes())
+		err = p.chooseForParts(offer, route)
 	}
 	// Other servers than holdmail answer the query with an error page for good.
 	isForeign := transport.FailureIn(err).Doubtful && !transport.FailureIn(refusal).NamesLimit
@@ -129,20 +135,34 @@ func (p *parcel) wholeWith(key didcrypt.ContentKey) *outbox.Whole {
 	if key == nil || p.draft.fileBytes() == 0 {
 		return nil
 	}
-	sealedKey, err := p.seal(Draft{Text: base64.StdEncoding.EncodeToString(key)})
-	if err != nil {
+	sealedKey := p.sealKey(key)
+	if sealedKey == nil {
 		return nil
 	}
 	return &outbox.Whole{Bytes: p.draft.Bytes(), Key: sealedKey}
 }
 
+// sealKey encrypts a content key for the sender, or returns nil if the sender has no key.
+func (p *parcel) sealKey(key didcrypt.ContentKey) []byte {
+	sealed, err := p.seal(Draft{Text: base64.StdEncoding.EncodeToString(key)})
+	if err != nil {
+		return nil
+	}
+	return sealed
+}
+
+// unsealKey is the reverse of sealKey.
+func (p *parcel) unsealKey(sealed []byte) (didcrypt.ContentKey, error) {
+	d, err := p.unseal(sealed)
+	if err != nil {
+		return nil, err
+	}
+	return base64.StdEncoding.DecodeString(d.Text)
+}
+
 // reopen returns the message in the whole envelope.
 func (p *parcel) reopen() (didcrypt.Message, error) {
-	d, err := p.unseal(p.letter.Whole.Key)
-	if err != nil {
-		return didcrypt.Message{}, err
-	}
-	key, err := base64.StdEncoding.DecodeString(d.Text)
+	key, err := p.unsealKey(p.letter.Whole.Key)
 	if err != nil {
 		return didcrypt.Message{}, err
 	}

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,6 +21,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/network/idle"
 	"github.com/holdmail/holdmail/appliance/internal/network/retryafter"
+	"github.com/holdmail/holdmail/appliance/internal/network/zstdcoding"
 )
 
 const (
@@ -47,6 +49,8 @@ type Offer struct {
 	UploadLimit int64    `json:"uploadLimit"` // of an envelope, in bytes
 	Room        *float64 `json:"room"`        // for one sender's envelopes, in bytes; nil for a relay that knows no parts
 	Lifetime    float64  `json:"lifetime"`    // of mail, in seconds
+	RawParts    bool     `json:"rawParts"`    // the recipient's reader takes raw parts
+	Encodings   []string `json:"encodings"`   // of a posted body
 }
 
 // Offer asks for the form of a recipient. The error wraps ErrNoOffer, or is like that of Send.
@@ -66,6 +70,7 @@ func (l *Line) Offer(ctx context.Context, to did.ID) (offer Offer, err error) {
 	if json.Unmarshal(text, &offer) != nil || offer.UploadLimit <= 0 {
 		return Offer{}, ErrNoOffer
 	}
+	l.takesZstd.Store(slices.Contains(offer.Encodings, zstdcoding.Name))
 	return offer, nil
 }
 

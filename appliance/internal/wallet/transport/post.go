@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -22,8 +21,8 @@ const maxRedirects = 3
 
 var errRedirected = errors.New("it redirects to another path in your own network: if you trust this DID, add --private")
 
-// Line is the way to one endpoint of a DID. Its calls share one client, and so a connection and a circuit of Tor. They
-// never go through the sender's relay. It is not safe for concurrent use.
+// Line is the way to one endpoint of a DID. Its calls share one client, and so its connections and a circuit of Tor. They
+// never go through the sender's relay. After an offer, posts may run at the same time.
 type Line struct {
 	sender   Sender
 	endpoint string
@@ -31,12 +30,14 @@ type Line struct {
 	relay        *client.Client // nil before the first call
 	url          string         // to post to
 	hasConnected atomic.Bool    // during the last call
+	takesZstd    atomic.Bool    // the offer says so, and no post has shown otherwise
+	hasTakenZstd atomic.Bool
 }
 
 // LineTo returns a Line, which connects at its first call. The caller must call Close.
 func (s Sender) LineTo(endpoint string) *Line { return &Line{sender: s, endpoint: endpoint} }
 
-// Close ends the connection. A later call makes another, on the same circuit.
+// Close ends the connections. A later call makes another, on the same circuit.
 func (l *Line) Close() {
 	if l.relay != nil {
 		l.relay.HTTP.CloseIdleConnections()
@@ -55,28 +56,29 @@ func (l *Line) Send(ctx context.Context, envelope []byte) error {
 // ErrPartsLost means that a relay has stored nothing, because it may have lost a part for which it has given a receipt.
 var ErrPartsLost = errors.New("the relay has lost parts that it had confirmed")
 
-// SendAfter is Send for an envelope that needs the parts up to a receipt, which may be "". It returns the receipt for the
-// next envelope. The error may be ErrPartsLost.
-func (l *Line) SendAfter(ctx context.Context, envelope []byte, receipt string) (next string, err error) {
-	headers := headerTransport{receipt: receipt}
-	c := l.post(ctx, l.sender.newCall(l.endpoint, envelope), envelope, &headers)
-	if answer, ok := errors.AsType[*client.Error](c.err); ok && answer.Status == http.StatusPreconditionFailed && receipt != "" {
+// SendAfter is Send for an envelope that needs the parts up to some receipts, which are joined by commas. It returns the
+// envelope's own receipt, or "". The error may be ErrPartsLost.
+func (l *Line) SendAfter(ctx context.Context, envelope []byte, receipts string) (receipt string, err error) {
+	headers := headerTransport{receipts: receipts}
+	c := l.postCompressed(ctx, l.sender.newCall(l.endpoint, envelope), envelope, &headers)
+	if answer, ok := errors.AsType[*client.Error](c.err); ok && answer.Status == http.StatusPreconditionFailed && receipts != "" {
 		return "", ErrPartsLost
 	}
-	return cmp.Or(headers.given, receipt), l.sender.conclude(ctx, c, envelope)
+	return headers.given, l.sender.conclude(ctx, c, envelope)
 }
 
 // post makes the call c, and returns it with its outcome.
-func (l *Line) post(ctx context.Context, c call, envelope []byte, headers *headerTransport) call {
-	l.hasConnected.Store(false)
+func (l *Line) post(ctx context.Context, c call, body []byte, headers *headerTransport) call {
+	var hasConnected atomic.Bool
 	if c.err = l.open(ctx); c.err == nil {
 		relay := *l.relay
 		headers.next, headers.tag = relay.HTTP.Transport, l.sender.Tag
 		relay.HTTP = &http.Client{Transport: headers, CheckRedirect: followWithinOrigin}
-		trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { l.hasConnected.Store(true) }}
-		c.err = relay.PostTo(httptrace.WithClientTrace(ctx, trace), l.url, envelope)
+		trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { hasConnected.Store(true) }}
+		c.err = relay.PostTo(httptrace.WithClientTrace(ctx, trace), l.url, body)
 	}
-	c.unsent = !l.HasConnected()
+	c.unsent = !hasConnected.Load()
+	l.hasConnected.Store(!c.unsent)
 	return c
 }
 
@@ -130,11 +132,11 @@ const receiptHeader = "Holdmail-Receipt"
 // validReceipt matches a receipt. It comes from a stranger, and is saved in the outbox.
 var validReceipt = lazy.Regexp(`^[\w.-]{1,200}$`)
 
-// headerTransport adds any tag and receipt to the requests of one call, and notes the receipt in its response.
+// headerTransport adds any tag, receipts and content coding to the requests of one call, and notes the receipt in its response.
 type headerTransport struct {
-	next         http.RoundTripper
-	tag, receipt string
-	given        string
+	next                  http.RoundTripper
+	tag, receipts, coding string
+	given                 string
 }
 
 // RoundTrip implements http.RoundTripper.
@@ -143,8 +145,11 @@ func (t *headerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if t.tag != "" {
 		r.Header.Set("Holdmail-Tag", url.PathEscape(t.tag))
 	}
-	if t.receipt != "" {
-		r.Header.Set(receiptHeader, t.receipt)
+	if t.receipts != "" {
+		r.Header.Set(receiptHeader, t.receipts)
+	}
+	if t.coding != "" {
+		r.Header.Set("Content-Encoding", t.coding)
 	}
 	res, err := t.next.RoundTrip(r)
 	if err == nil {

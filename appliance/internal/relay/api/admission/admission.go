@@ -189,9 +189,12 @@ func (b *chargedBody) Read(p []byte) (int, error) {
 }
 
 // ChargeInflated charges a compressed body for the bytes that it has been decompressed to. If a budget
-// refuses more, the deposit gets nothing back, because the work is done.
+// refuses more, a body that has grown to more than twice its size gets nothing back, because the work is done.
 func (b *chargedBody) ChargeInflated(total int64) error {
 	if refused := b.receipt.More(total); refused != nil {
+		if total <= 2*b.arrived {
+			b.admission.giveBack(b.receipt)
+		}
 		return refusal(refused, true)
 	}
 	return nil

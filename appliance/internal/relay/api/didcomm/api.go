@@ -96,6 +96,8 @@ type API struct {
 	Losses func(ctx context.Context, owner did.ID) (status.Losses, error)
 	// Room, if not nil, returns the bytes that one sender may leave in the mailbox of an owner.
 	Room func(owner did.ID) int64
+	// NoteReader, if not nil, learns of each fetch of envelopes from a mailbox whether its reader takes raw parts.
+	NoteReader func(ctx context.Context, owner did.ID, takesRawParts bool)
 	// Report, if not nil, returns how the policies of an owner fare.
 	Report func(ctx context.Context, owner did.ID) (status.Routes, error)
 	// RelayLimits, if not nil, returns the limits that this relay has for the mail of an owner.

@@ -2,11 +2,13 @@ package didcomm
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
+	"math"
 	"net/http"
 	"strings"
 	"time"
@@ -38,6 +40,9 @@ func (a *API) fetch(w http.ResponseWriter, r *http.Request) error {
 	}
 	memory := request.Of(r).Memory
 	memory.FreeAll() // q does not refer to the request body
+	if a.NoteReader != nil && !q.archive && !q.idsOnly {
+		a.NoteReader(r.Context(), q.owner, q.rawParts)
+	}
 	if q.page.wait > 0 {
 		if err := a.Mailbox.Await(r.Context(), q.owner, q.page.after, q.page.wait, limits(a.WaitLimits, r)...); err != nil {
 			return err
@@ -48,7 +53,7 @@ func (a *API) fetch(w http.ResponseWriter, r *http.Request) error {
 	}
 	losses := a.lossesOf(r.Context(), q.losses, q.owner)
 	a.tellRoom(w, q)
-	return a.list(w, losses, a.messages(r, q), q.page, a.nextChallenge(r, q.next, q.proof, q.owner))
+	return a.list(codedIfAsked(w, r), losses, a.messages(r, q), q.page, a.nextChallenge(r, q.next, q.proof, q.owner))
 }
 
 // messages returns the messages for q. If q has waited, its proof is verified again before the
@@ -82,7 +87,7 @@ func (q query) withoutBodies(messages iter.Seq2[storage.Message, error]) iter.Se
 	return func(yield func(storage.Message, error) bool) {
 		for m, err := range messages {
 			if q.idsOnly || q.saved[m.ID] {
-				m.Body = strings.NewReader("")
+				m.Body, m.Size = strings.NewReader(""), 0
 			}
 			if !yield(m, err) {
 				return
@@ -118,6 +123,8 @@ type query struct {
 	idsOnly bool // the client needs no envelopes
 	losses  bool // the client requests the counts of its losses
 
+	rawParts bool // the client's reader takes raw parts
+
 	saved map[string]bool // the ids of the messages that need no envelope
 }
 
@@ -146,6 +153,9 @@ func (a *API) readQuery(r *http.Request) (q query, err error) {
 	if q.idsOnly, err = parseBool(s.idsOnly, "idsOnly"); err != nil {
 		return query{}, err
 	}
+	if q.rawParts, err = parseBool(s.rawParts, "rawParts"); err != nil {
+		return query{}, err
+	}
 	if q.saved, err = s.savedIDs(); err != nil {
 		return query{}, err
 	}
@@ -167,11 +177,12 @@ const (
 type page struct {
 	wait     time.Duration // the call waits this long for the first message
 	limit    int           // maximum number of messages; 0 means all
+	maxBytes int           // maximum size of the envelopes, unless there is only one; 0 means any
 	after    string        // id of the last message before the page; "" means from the start
 	withMore bool          // whether the response has the member "more"
 }
 
-// page returns the requested page. Without the members wait, limit and after, that is the
+// page returns the requested page. Without the members wait, limit, maxBytes and after, that is the
 // whole mailbox, at once.
 func (s signedRequest) page() (p page, err error) {
 	seconds := 0
@@ -179,6 +190,9 @@ func (s signedRequest) page() (p page, err error) {
 		return page{}, err
 	}
 	if err := parseInt(s.limit, "limit", 1, maxLimit, &p.limit); err != nil {
+		return page{}, err
+	}
+	if err := parseInt(s.maxBytes, "maxBytes", 1, math.MaxInt32, &p.maxBytes); err != nil {
 		return page{}, err
 	}
 	if s.after != nil {
@@ -189,8 +203,14 @@ func (s signedRequest) page() (p page, err error) {
 		}
 	}
 	p.wait = time.Duration(seconds) * time.Second
-	p.withMore = s.limit != nil || s.after != nil
+	p.withMore = s.limit != nil || s.maxBytes != nil || s.after != nil
 	return p, nil
+}
+
+// endsBefore reports whether a page that has count messages ends before the one with which it would have so many bytes.
+func (p page) endsBefore(count int, bytes int64) bool {
+	isTooLong := p.maxBytes > 0 && bytes > int64(p.maxBytes)
+	return count > 0 && (count == p.limit || isTooLong)
 }
 
 // parseInt sets n to a number from min to max. Without a value it leaves n unchanged.
@@ -212,6 +232,8 @@ const (
 	// listMemory is the memory that a list needs at the same time, in bytes: the buffer,
 	// and a part of a message from the store.
 	listMemory = 2 * listBuffer
+	// itemStart begins each message of a list.
+	itemStart = `{"id":"`
 	// receivedFormat is ISO 8601 with milliseconds. In UTC, the zone is "Z".
 	receivedFormat = "2006-01-02T15:04:05.000Z07:00"
 )
@@ -231,11 +253,13 @@ func (a *API) list(w http.ResponseWriter, losses json.RawMessage, messages iter.
 	if losses != nil {
 		prefix = `{"losses":` + string(losses) + `,"messages":[`
 	}
+	var bytes int64
 	for m, err := range messages {
 		if err != nil {
 			return err
 		}
-		more = p.limit > 0 && count == p.limit
+		bytes += m.Size
+		more = p.endsBefore(count, bytes)
 		if more {
 			break
 		}
@@ -300,7 +324,7 @@ func (i *listItem) start() {
 	}
 	i.started = true
 	i.out.WriteString(i.prefix)
-	i.out.WriteString(`{"id":"`)
+	i.out.WriteString(itemStart)
 	i.out.WriteString(i.message.ID)
 	i.out.WriteString(`","message":"`)
 }
@@ -318,6 +342,10 @@ const hex = "0123456789abcdef"
 // the characters that RFC 8259 §7 requires. They are single bytes, so the text can be
 // split anywhere.
 func writeEscaped(out *bufio.Writer, text []byte) error {
+	if bytes.IndexByte(text, '"') < 0 && mailbox.NeedsNoEscape(text) { // as most of a ciphertext
+		_, err := out.Write(text)
+		return err
+	}
 	pending := 0 // start of the bytes that are not written yet
 	for i, c := range text {
 		if c >= ' ' && c != '"' && c != '\\' {

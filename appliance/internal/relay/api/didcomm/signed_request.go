@@ -44,8 +44,9 @@ type signedRequest struct {
 	discardBefore      jsontext.Value // a remove reads it
 	wait, limit, after jsontext.Value // a fetch reads them
 	peek, idsOnly      jsontext.Value // a fetch reads them
+	maxBytes           jsontext.Value // a fetch reads it
 	losses             jsontext.Value // a fetch and a report read it
-	saved              jsontext.Value // a fetch reads it
+	saved, rawParts    jsontext.Value // a fetch reads them
 	endpoint, message  jsontext.Value // a delivery reads them
 	url, code          jsontext.Value // a notify reads them
 	policy             jsontext.Value // a change of a delivery policy reads it and the rest
@@ -106,9 +107,9 @@ func parseSigned(body []byte) (s signedRequest, err error) {
 		"did": &s.did, "challenge": &s.challenge, "signature": &s.signature,
 		"audience": &s.audience, "next": &s.next,
 		"archive": &s.archive, "ids": &s.ids, "discard": &s.discard, "discardBefore": &s.discardBefore,
-		"wait": &s.wait, "limit": &s.limit, "after": &s.after, "losses": &s.losses, "peek": &s.peek, "idsOnly": &s.idsOnly,
+		"wait": &s.wait, "limit": &s.limit, "after": &s.after, "losses": &s.losses, "peek": &s.peek, "idsOnly": &s.idsOnly, "maxBytes": &s.maxBytes,
 		"endpoint": &s.endpoint, "message": &s.message,
-		"url": &s.url, "code": &s.code, "saved": &s.saved,
+		"url": &s.url, "code": &s.code, "saved": &s.saved, "rawParts": &s.rawParts,
 		"policy": &s.policy, "constraints": &s.constraints, "revision": &s.revision,
 	}
 	err = api.Object(body, func(name string, value jsontext.Value) {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
+	"github.com/holdmail/holdmail/appliance/internal/network/zstdcoding"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 )
@@ -44,6 +45,8 @@ type Form struct {
 	Room        int64  // for the unread mail of one sender in one mailbox, in bytes
 	// Lifetime returns how long the relay keeps the mail of an owner.
 	Lifetime func(owner did.ID) time.Duration
+	// TakesRawParts reports whether the last fetch of an owner has said that its reader takes raw parts.
+	TakesRawParts func(ctx context.Context, owner did.ID) bool
 	// Policies yields what an owner has set for itself and for its personas.
 	Policies func(ctx context.Context, owner did.ID) iter.Seq2[storage.PolicyRecord, error]
 }
@@ -58,6 +61,8 @@ type offer struct {
 	UploadLimit int64    `json:"uploadLimit"`
 	Room        int64    `json:"room"`     // in bytes; 0 if the owner gets no parts
 	Lifetime    float64  `json:"lifetime"` // of mail, in seconds
+	RawParts    bool     `json:"rawParts"`
+	Encodings   []string `json:"encodings"` // of a posted body
 }
 
 // Serve answers a request for an invitation link with the form or its offer, or with the reason why the link has none.
@@ -78,6 +83,7 @@ func (f Form) Serve(w http.ResponseWriter, r *http.Request) error {
 	return serveForm(w, r, offer{
 		To: party.ID, KeyID: key.ID, Key: key.Key.Bytes(), Endpoints: endpoints,
 		UploadLimit: f.UploadLimit, Room: f.roomFor(r.Context(), owner), Lifetime: f.Lifetime(owner).Seconds(),
+		RawParts: f.TakesRawParts(r.Context(), owner), Encodings: []string{zstdcoding.Name, "gzip"},
 	})
 }
 
@@ -90,6 +96,12 @@ func (f Form) allowedEndpoints(party did.Party) (endpoints []string) {
 		}
 	}
 	return endpoints
+}
+
+// IsOnLoopback reports whether an address gets a form without being on the list of owners.
+func IsOnLoopback(id did.ID) bool {
+	party, _ := id.Party() // after an error it has no routes
+	return len(Form{}.allowedEndpoints(party)) > 0
 }
 
 // inviterOf returns the keys and endpoints in a link. They are empty if a wallet would have to look them up.

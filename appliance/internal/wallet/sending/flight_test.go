@@ -1,0 +1,199 @@
+package sending
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
+)
+
+// wantWhole fails the test unless the relay has got just this draft, and returns the requests.
+func (f *formRelay) wantWhole(t *testing.T, d Draft) (requests []request) {
+	t.Helper()
+	f.change(func() { requests = f.requests })
+	if kinds, arrivals := f.take(); len(arrivals) != 1 || !arrivals[0].is(d) {
+		t.Errorf("after the requests %q the relay has %d messages, want a whole one", kinds, len(arrivals))
+	}
+	return requests
+}
+
+func TestFourPartsAreUnderWayAndNoMore(t *testing.T) {
+	u, d := newUploadingAtOnce(t, 1), album("hi", 20)
+	u.leaveUpload(t, d, 0)
+	var posts, running atomic.Int32
+	var four sync.WaitGroup
+	four.Add(4)
+	u.answerWith(func(q request) answer {
+		if running.Add(1) > 4 || q.kind == 'l' && len(u.parts) < 20 {
+			t.Errorf("%c is posted too early", q.kind)
+		}
+		defer running.Add(-1)
+		if q.kind != 'p' {
+			return answer{}
+		}
+		if n := posts.Add(1); n > 10 && n <= 14 { // none of these is answered before all have come
+			four.Done()
+			four.Wait()
+		}
+		return answer{}
+	})
+	wallettest.WantError(t, u.sendWaiting(t), "")
+	u.want(t, "g"+strings.Repeat("p", 20)+"l", d)
+}
+
+func TestARefusalStopsTheOtherPosts(t *testing.T) {
+	u, d := newUploadingAtOnce(t, 1), album("hi", 20)
+	u.leaveUpload(t, d, 0)
+	parts := u.retrier().entries()[0].Upload.Parts
+	u.answerWith(func(q request) answer {
+		switch i := slices.IndexFunc(parts, func(p outbox.Part) bool { return bytes.Equal(p.Digest, q.digest[:]) }); {
+		case i > 8:
+			<-q.Context().Done()
+			fallthrough
+		case i == 8:
+			return mailboxFull
+		}
+		return answer{}
+	})
+	u.read(t)
+	u.wantListed(t, "waiting", "8 kB of 20 kB uploaded; the recipient's relay at "+u.url+" has no room")
+}
+
+func TestEachReceiptIsShownByALaterPost(t *testing.T) {
+	receipts := ""
+	for _, next := range []string{"a", "b", "", "c", "d", "e"} {
+		receipts = withReceipt(receipts, next)
+	}
+	if receipts != "b,c,d,e" {
+		t.Errorf("the next post shows %q, want the last four receipts", receipts)
+	}
+}
+
+// waitingReader reads zeros once a channel is closed.
+type waitingReader struct{ until <-chan struct{} }
+
+func (r waitingReader) Read(b []byte) (int, error) {
+	<-r.until
+	clear(b)
+	return len(b), nil
+}
+
+func TestTheFirstPartsGoWhileTheOthersAreEncrypted(t *testing.T) {
+	const size = MaxWholeBytes + 1
+	u, posted := newUploadingAtOnce(t, 1), make(chan struct{})
+	u.Again = true // the file is read only once
+	post := sync.OnceFunc(func() { close(posted) })
+	u.answerWith(func(q request) answer {
+		if q.kind == 'p' {
+			post()
+		}
+		return answer{}
+	})
+	var d, want Draft
+	want.Attach("a", make([]byte, size))
+	d.AttachReader("a", size, func() (io.ReadCloser, error) {
+		return io.NopCloser(io.LimitReader(io.MultiReader(bytes.NewReader(make([]byte, partBytes)), waitingReader{posted}), size)), nil
+	})
+	wallettest.WantError(t, u.send(t, d), "")
+	u.want(t, "g"+strings.Repeat("p", 33)+"l", want)
+}
+
+func TestARefusalDuringTheHeadStartIsNotRepeated(t *testing.T) {
+	u := newUploadingAtOnce(t, 1)
+	u.answerAll(mailboxFull, 'p')
+	wallettest.WantTemporary(t, u.send(t, draftWith("look", photoBytes)), true)
+	u.want(t, "gp")
+}
+
+func TestPartsHaveNoHeadStartBeforeAnOlderMessage(t *testing.T) {
+	u, older, photo := newUploading(t, 1), draftWith("first", 1), draftWith("look", photoBytes)
+	u.answerAll(relayOff)
+	wallettest.WantTemporary(t, u.send(t, older), true)
+	u.answerAll(answer{})
+	u.take()
+	wallettest.WantError(t, u.send(t, photo), "")
+	u.want(t, "gwppppppl", older, photo)
+}
+
+func TestPartsAreRawAndCompressedOnlyIfTheOfferSaysSo(t *testing.T) {
+	for offer, isNew := range map[string]bool{rawOffer: true, roomyOffer: false} {
+		u, photo := newUploadingAtOnce(t, 1), draftWith("look", photoBytes)
+		u.offer = offer
+		wallettest.WantError(t, u.send(t, photo), "")
+		for _, q := range u.wantWhole(t, photo) {
+			if isCoded := q.Header.Get("Content-Encoding") == "zstd"; q.kind == 'p' && (q.isRaw != isNew || isCoded != isNew) {
+				t.Errorf("with the offer %s, a part is raw: %t, and compressed: %t", offer, q.isRaw, isCoded)
+			}
+		}
+	}
+}
+
+func TestRawPartsHaveMoreRoom(t *testing.T) {
+	u := newUploading(t, 1)
+	u.offer = rawOffer
+	wallettest.WantError(t, u.send(t, unreadOnce(t, 196e6)), "the limit is 195.9 MB")
+}
+
+// unreadOnce is unread for a send that needs no digest.
+func unreadOnce(t *testing.T, size int64) Draft {
+	d := unread(t, "", size)
+	d.salt = "again"
+	return d
+}
+
+func TestACompressedBodyThatIsRefusedGoesPlain(t *testing.T) {
+	for _, refusal := range []answer{{status: 415, body: "<html>"}, {status: 400, body: `{"error":"body is not valid UTF-8"}`}, {status: 403, body: "<html>"}, relayOff} {
+		u, photo := newUploadingAtOnce(t, 1), draftWith("look", photoBytes)
+		u.offer = rawOffer
+		u.answerWith(func(q request) answer {
+			return map[bool]answer{true: refusal}[q.Header.Get("Content-Encoding") != ""]
+		})
+		wallettest.WantError(t, u.send(t, photo), "")
+		requests := slices.DeleteFunc(u.wantWhole(t, photo), func(q request) bool { return q.Method == http.MethodGet })
+		for _, q := range requests {
+			if q.Header.Get("Content-Encoding") != "" && q.digest != requests[0].digest {
+				t.Errorf("after a %d, a later part is compressed too", refusal.status)
+			}
+		}
+	}
+}
+
+func TestRawPartsAreEncryptedAnewForAnOlderReader(t *testing.T) {
+	u, d := newUploading(t, 1), draftWith("look", 0, photoBytes, 1)
+	u.offer = rawOffer
+	u.leaveUpload(t, d, 2)
+	u.change(func() { u.offer = `{"uploadLimit":5242880,"room":5e6}` }) // too little room for the larger form
+	wallettest.WantError(t, u.sendWaiting(t), "still wait")
+	u.want(t, "g")
+
+	u.change(func() { u.offer = roomyOffer })
+	u.breakAfter(2+3, relayOff)
+	u.read(t)
+	u.answerAll(answer{})
+	wallettest.WantError(t, u.sendWaiting(t), "")
+	if slices.ContainsFunc(u.wantWhole(t, d), func(q request) bool { return q.isRaw }) {
+		t.Error("the relay has got a raw part that it no longer announces")
+	}
+	u.wantFiles(t, "")
+}
+
+func TestWithoutAnIdentityRawPartsWaitForTheirReader(t *testing.T) {
+	t.Setenv("HOME", t.TempDir())
+	u, d := newUploading(t, 1), draftWith("look", photoBytes)
+	u.offer, u.Identity, u.Anonymous = rawOffer, "", true
+	u.leaveUpload(t, d, 2)
+	u.change(func() { u.offer = roomyOffer })
+	said, _ := command(t, func(ctx context.Context) error { return u.retrier().SendWaiting(ctx) })
+	wallettest.WantSaid(t, said, "send it again")
+	u.change(func() { u.offer = rawOffer })
+	wallettest.WantError(t, u.sendWaiting(t), "")
+	u.want(t, "g"+"gppppl", d)
+}
