@@ -107,7 +107,7 @@ const (
 	// time.
 	MaxAnswerWait = 9 * time.Second
 	// MaxBatch is how many deliveries one poll can lease.
-	MaxBatch = 16
+	MaxBatch = 64
 	// MaxBatchBytes is the size of the deliveries that one poll can lease. A single delivery
 	// may be larger.
 	MaxBatchBytes = 4 << 20

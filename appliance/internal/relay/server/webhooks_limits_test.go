@@ -40,7 +40,7 @@ func TestStatusesOfWebhookCalls(t *testing.T) {
 		{"the token in the URL", "GET", "/relay/v1/status?access_token=" + r.key.Token(), "", nil, 401},
 		{"another scheme", "GET", "/relay/v1/status", "", []string{"Authorization", "Basic " + r.key.Token()}, 401},
 		{"the token", "GET", "/relay/v1/status", "", token, 200},
-		{"too many deliveries", "GET", "/relay/v1/next?max=17", "", token, 400},
+		{"too many deliveries", "GET", "/relay/v1/next?max=65", "", token, 400},
 		{"a negative wait", "GET", "/relay/v1/next?wait=-1", "", token, 400},
 		{"an empty id", "GET", "/relay/v1/next?holding=a,,b", "", token, 400},
 		{"hooks are missing", "PUT", "/relay/v1/hooks", `{}`, token, 400},

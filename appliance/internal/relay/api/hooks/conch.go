@@ -90,7 +90,7 @@ const maxConchWait = 25 * time.Second
 
 // conchNext is next for a Conch gateway.
 func (c *computer) conchNext(w http.ResponseWriter, r *http.Request) error {
-	batch, err := c.Queue.Next(r.Context(), hookqueue.Poll{Max: hookqueue.MaxBatch, Wait: conchWait(r.URL.Query().Get("wait"))})
+	batch, err := c.Queue.Next(r.Context(), hookqueue.Poll{Max: usualBatch, Wait: conchWait(r.URL.Query().Get("wait"))})
 	if err != nil {
 		return err
 	}

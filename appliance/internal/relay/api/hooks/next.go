@@ -18,6 +18,7 @@ import (
 
 const (
 	maxWait    = time.Minute // a call of next waits at most this long
+	usualBatch = 16          // deliveries for a call that does not say how many it wants
 	maxHolding = 256         // ids in one call
 	maxID      = 64          // bytes of a delivery's id; the stores use shorter ids
 )
@@ -56,7 +57,7 @@ func parsePoll(query string) (poll hookqueue.Poll, err error) {
 	if !ok {
 		return hookqueue.Poll{}, badRequest(fmt.Sprintf("wait must be a whole number of seconds from 0 to %d", int(maxWait.Seconds())))
 	}
-	if poll.Max, ok = number(values, "max", hookqueue.MaxBatch, hookqueue.MaxBatch); !ok {
+	if poll.Max, ok = number(values, "max", usualBatch, hookqueue.MaxBatch); !ok {
 		return hookqueue.Poll{}, badRequest(fmt.Sprintf("max must be a whole number from 0 to %d", hookqueue.MaxBatch))
 	}
 	poll.Wait = time.Duration(wait) * time.Second

@@ -41,12 +41,13 @@ func (c *computer) status(w http.ResponseWriter, r *http.Request) error {
 		Oldest     *int64          `json:"oldest"`
 		Max        int64           `json:"max"`
 		MaxBytes   int64           `json:"maxBytes"`
+		MaxBatch   int             `json:"maxBatch"`
 		TTLMs      int64           `json:"ttlMs"`
 		TurnedAway []loss          `json:"turnedAway"`
 		Expired    []loss          `json:"expired"`
 		Expiring   status.Expiring `json:"expiring,omitzero"`
 		PublicURL  string          `json:"publicUrl,omitempty"`
-	}{protocol, c.Setup.KeyID(), queued.Deliveries, queued.Bytes, oldest(queued), c.Caps.Deliveries, c.Caps.Bytes, c.TTL.Milliseconds(), refused, expired, expiring, c.PublicURL})
+	}{protocol, c.Setup.KeyID(), queued.Deliveries, queued.Bytes, oldest(queued), c.Caps.Deliveries, c.Caps.Bytes, hookqueue.MaxBatch, c.TTL.Milliseconds(), refused, expired, expiring, c.PublicURL})
 }
 
 // oldest returns when the oldest delivery was received, in Unix milliseconds, or nil.
