@@ -135,6 +135,7 @@ func (p *Pull) admit(s *sealed, dated time.Time, hook Hook, path string, request
 			p.fail(err)
 			return left
 		}
+		t.Marked = t.Marked || p.mayHaveRun(s, hook, t)
 		d.entry.Targets = append(d.entry.Targets, t)
 	}
 	if full != nil && d.entry.Waits() && d.filtered.skip == nil && d.entry.Trial == "" && !p.replacesOne(d) {

@@ -38,6 +38,7 @@ type relay struct {
 	deadlines     map[string]float64
 	registrations int
 	polls         int
+	asked         int    // how many deliveries the last poll has asked for
 	down          bool   // answer all calls with an error
 	diskFull      bool   // refuse to register hooks
 	failed        int    // calls while down
@@ -118,6 +119,7 @@ func (r *relay) next(w http.ResponseWriter, q *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
+	r.asked = limit
 	batch := r.lease(limit)
 	if len(batch) == 0 && q.FormValue("wait") != "0" {
 		r.mu.Unlock()

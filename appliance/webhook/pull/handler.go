@@ -29,7 +29,7 @@ type Handler interface {
 	// 400 or more. A redirect other than 303 sets it aside.
 	//
 	// Deliver may be called twice with the same ID if this program was killed before
-	// it could record the first call. ctx ends some time after Run is told to stop.
+	// it could record the first call. The second call then has Repeat set. ctx ends some time after Run is told to stop.
 	Deliver(ctx context.Context, d Delivery) (webhook.Response, error)
 }
 
@@ -41,7 +41,7 @@ type Delivery struct {
 	Waited   bool      // it has waited for more than a minute, so the handler must measure a signature's age from Received
 	// Repeat means that the ledger has an identical earlier request for this target, with no id or timestamp to tell the two
 	// apart. If the hook verifies a sender, only signed ids and timestamps count. Both requests may be genuine, such as two
-	// heartbeats. Repeat is also set when the owner replays the delivery.
+	// heartbeats. Repeat is also set when the owner replays the delivery, and if it may have run before a crash.
 	Repeat  bool
 	Path    string // the decoded and clean path below the hook; "" if the sender called the hook's own URL
 	Request webhook.Request

@@ -283,7 +283,7 @@ func (p *Pull) isUrgent(s *sealed) bool {
 func (p *Pull) updateWaitingSince(asked time.Time, wait time.Duration, deliveries int) {
 	p.polls.asked = asked
 	switch between := asked.Add(-time.Second); { // a sender also waits between two polls
-	case time.Since(asked) > wait+maxTick, deliveries == maxBatch:
+	case time.Since(asked) > wait+maxTick, deliveries == p.polls.max:
 		p.polls.waitingSince = time.Time{}
 	case p.polls.waitingSince.IsZero():
 		p.polls.waitingSince = asked

@@ -43,10 +43,12 @@ func (r *Relay) Losses(ctx context.Context, hooks []Hook) (RelayStatus, Losses, 
 		TurnedAway []counted       `json:"turnedAway"`
 		Expired    []counted       `json:"expired"`
 		Expiring   status.Expiring `json:"expiring"`
+		MaxBatch   int64           `json:"maxBatch"`
 	}
 	if err := r.call(ctx, call{method: http.MethodGet, path: "/relay/v1/status", read: decode(&answer)}); err != nil {
 		return answer.RelayStatus, Losses{}, err
 	}
+	r.maxBatch.Store(answer.MaxBatch)
 	names := make(map[string]string, len(hooks))
 	for _, h := range hooks {
 		names[h.hash()] = h.Name

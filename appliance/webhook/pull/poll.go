@@ -20,7 +20,8 @@ const (
 	// consider this computer offline, and senders would not get their responses.
 	backlogWait = time.Second
 	holdWait    = 5 * time.Second // the long-poll timeout while a hold exists
-	maxBatch    = 16              // deliveries in one poll
+	usualBatch  = 16              // deliveries in one poll, which every relay takes
+	maxBatch    = 64              // the same for a relay that announces it
 	quickReply  = time.Second     // an empty response in less time shows that the relay did not wait
 	expireEvery = time.Hour
 	// leftPause is the delay after a poll whose deliveries were all left at the relay. It is short, so that pull reaches later
@@ -38,6 +39,7 @@ type polls struct {
 	problem      string        // why deliveries of the last poll stay at the relay
 	expired      time.Time     // when readings was last renewed, and the journal expired
 	asked        time.Time     // when the last poll began
+	max          int           // how many deliveries it has asked for
 	quickest     time.Duration // the shortest poll since the hooks were registered, or 0
 	waitingSince time.Time     // the earliest arrival of a sender that may still wait
 	relayAhead   time.Duration // how far the relay's clock is ahead, as compareClocks finds it
@@ -76,6 +78,8 @@ func (p *Pull) startPoll(ctx context.Context) {
 	p.polls.busy = true
 	p.polls.prepared = false
 	wait := p.pollWait()
+	p.polls.max = p.batchSize()
+	size := p.polls.max
 	registered := ""
 	if p.polls.connected {
 		registered = p.hooks.digest
@@ -84,7 +88,7 @@ func (p *Pull) startPoll(ctx context.Context) {
 	p.work(func() func() {
 		round.await()
 		asked, now := time.Now(), p.Now()
-		b, err := p.Relay.next(ctx, wait, maxBatch, registered, now)
+		b, err := p.Relay.next(ctx, wait, size, registered, now)
 		took := time.Since(asked)
 		b.open(p.Key)
 		return func() {
@@ -97,6 +101,15 @@ func (p *Pull) startPoll(ctx context.Context) {
 			}
 		}
 	})
+}
+
+// batchSize returns how many deliveries to ask for: as many as the relay takes, unless the ledger is nearly full.
+func (p *Pull) batchSize() int {
+	const ledgerBytes = 2 << 10 // more than any delivery takes
+	if u := p.Journal.Usage(); u.LedgerMax-u.LedgerBytes < maxBatch*ledgerBytes {
+		return usualBatch
+	}
+	return int(min(max(p.Relay.maxBatch.Load(), usualBatch), maxBatch))
 }
 
 // pollWait returns how long the relay may wait for a delivery.
@@ -136,6 +149,9 @@ func (p *Pull) polled(ctx context.Context, deliveries []sealed, err error, took 
 	p.polls.outage = outage{}
 	p.polls.quickest = min(cmp.Or(p.polls.quickest, took), took)
 	p.polls.drained = len(deliveries) == 0
+	if p.polls.drained {
+		p.Journal.Recovered()
+	}
 	p.polls.problem = ""
 	for _, h := range p.holds {
 		p.polls.problem = max(p.polls.problem, h.cause.Error())
@@ -198,14 +214,14 @@ func (p *Pull) checkSpace() error {
 		p.polls.readings.add(p.Now())
 		p.forgetSequences()
 		p.forgetPushes()
-	} else if p.Journal.Fits(maxBatch, 0) == nil {
+	} else if p.Journal.Fits(usualBatch, 0) == nil {
 		return nil
 	}
 	if errExpire := p.Journal.Expire(p.earliestNow()); errors.Is(errExpire, journal.ErrDamaged) {
 		p.fail(errExpire)
 		return errExpire
 	}
-	return p.Journal.Fits(maxBatch, 0)
+	return p.Journal.Fits(usualBatch, 0)
 }
 
 // hookList has the hooks that pull serves.

@@ -82,6 +82,8 @@ type Pull struct {
 	earlier earlierEvents
 	unsaved changes
 
+	unsyncedSince time.Time // when the oldest result without a sync was saved, or zero
+
 	pending        map[string]*pending  // the deliveries that are here and not settled, by id
 	arrivals       int                  // how many deliveries have come so far
 	unsavedNew     map[*pending]bool    // the deliveries that the journal does not have yet
@@ -162,6 +164,7 @@ func (p *Pull) Run(ctx context.Context) error {
 			p.commit()
 		}
 		if p.isDone(ctx) {
+			p.withdrawDue()
 			p.warnOfUntried(ctx)
 			return cmp.Or(p.failure, p.errOnce)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 )
 
 const (
@@ -25,10 +26,11 @@ type targetQueue struct {
 	scheduled    bool       // it is in Pull.turns
 	down         bool       // the target cannot be reached, and is probed after a backoff
 	probe        backoff
-	failedProbes int        // how often the target was not reached since its last response
-	outage       outage     // it lasts as long as failedProbes is above 0
-	pushes       openPushes // nil until Pull.openPushesOf has read them
-	problem      string     // what is wrong with the target now, or ""
+	failedProbes int           // how often the target was not reached since its last response
+	outage       outage        // it lasts as long as failedProbes is above 0
+	pushes       openPushes    // nil until Pull.openPushesOf has read them
+	took         time.Duration // how long the last try took
+	problem      string        // what is wrong with the target now, or ""
 }
 
 // next returns the index of the oldest delivery that a queue can hand over now, or -1.
@@ -174,8 +176,7 @@ func (p *Pull) startHandlers(ctx context.Context) {
 		q := p.turns[i]
 		at := p.next(q)
 		works := at >= 0 && q.hasRoom(q.ready[at])
-		// To keep its order across a crash, an ordered queue starts nothing while changes are unsaved. Run commits them next.
-		if works && (!p.canStart(q.ready[at].entry.Size) || q.order != "" && len(p.unsaved.deliveries) > 0) {
+		if works && (!p.canStart(q.ready[at].entry.Size) || p.awaitsCommit(q, q.ready[at])) {
 			return
 		}
 		p.turns = slices.Delete(p.turns, i, i+1)
@@ -187,6 +188,21 @@ func (p *Pull) startHandlers(ctx context.Context) {
 			p.schedule(q)
 		}
 	}
+}
+
+// awaitsCommit makes a delivery due, and reports whether it must wait for the commit that Run makes next. To keep its order
+// across a crash, an ordered queue starts nothing while any changes are unsaved.
+func (p *Pull) awaitsCommit(q *targetQueue, d *pending) bool {
+	if p.needsDue(q, d) {
+		for _, other := range p.turns { // they share the commit
+			p.makeDue(other, p.next(other))
+		}
+	}
+	if q.order != "" {
+		return len(p.unsaved.deliveries) > 0
+	}
+	t := d.target(q.to)
+	return d.changed && t != nil && t.Due
 }
 
 // nextTurn returns the index in p.turns of the queue that goes next.

@@ -42,6 +42,7 @@ type Relay struct {
 	http        *http.Client
 	connections *connections
 	idleTimeout time.Duration // it is added to the wait that a call asks for
+	maxBatch    atomic.Int64  // how many deliveries a poll may ask for, as the last status has said; 0 if it has not
 	clock       atomic.Int64  // the Date of the last response, in Unix seconds; 0 if it had none
 }
 

@@ -31,8 +31,18 @@ type result struct {
 	cutShort       bool // a script has failed while Run was ending
 }
 
+// mayHaveRun is the error of a try whose request may have reached the program all the same.
+type mayHaveRun interface {
+	error
+	MayHaveRun()
+}
+
 // settle records the result of a try.
 func (p *Pull) settle(ctx context.Context, q *targetQueue, d *pending, r result) {
+	if _, doubtful := errors.AsType[mayHaveRun](r.err); doubtful && d.target(q.to) != nil {
+		d.target(q.to).Marked = true
+		p.markChanged(d)
+	}
 	switch {
 	case errors.Is(r.err, errStopped):
 		return
@@ -45,6 +55,8 @@ func (p *Pull) settle(ctx context.Context, q *targetQueue, d *pending, r result)
 	if t == nil { // the hook has got another target meanwhile
 		t = &journal.Target{To: q.to}
 	}
+	wasDue := t.Due
+	t.Due, q.took = false, max(r.took, 1)
 	t.Tries, t.LastTry, t.NextTry = t.Tries+1, p.Now(), time.Time{}
 	t.Took, t.Status, t.Error, t.Stderr = r.took, r.answer.Status, "", r.stderr
 	if r.err != nil {
@@ -69,10 +81,15 @@ func (p *Pull) settle(ctx context.Context, q *targetQueue, d *pending, r result)
 	if t.State == journal.Waiting && !errors.Is(r.err, errCutShort) {
 		p.postpone(q, d, t, r.answer)
 	}
+	neededSync := p.unsaved.needSync
 	p.saveResult(ctx, q, d, r, *t)
+	if wasDue && p.sharesSync(q) {
+		p.unsaved.needSync = neededSync
+	}
 	p.limitCutShort(d)
 	p.applyRules(d) // a newer event or another filter may have come during the try
 	p.releaseResend(d)
+	p.makeDue(q, 0) // the next delivery shares the sync of this result
 }
 
 // saveResult saves the result of a try. After the commit, a sender that waits for this target gets the response, and

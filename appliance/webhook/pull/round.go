@@ -55,7 +55,7 @@ func (p *Pull) beginRound(deliveries []sealed) {
 	}
 	isNear := p.polls.quickest <= minRound+p.round.saving
 	p.round = round{}
-	if n := len(deliveries); n > 0 && n < maxBatch && isNear && p.usage[deliveries[n-1].Hook].deliveries > fewDeliveries {
+	if n := len(deliveries); n > 0 && n < p.polls.max && isNear && p.usage[deliveries[n-1].Hook].deliveries > fewDeliveries {
 		p.round = round{last: p.pending[deliveries[n-1].ID], began: time.Now(), ended: make(chan struct{})}
 	}
 }

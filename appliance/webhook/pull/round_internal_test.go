@@ -40,6 +40,7 @@ func TestHowLongAPollWaitsForItsRound(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p := idlePull(t)
+			p.polls.max = maxBatch
 			batch, d := p.addBatch(tt.batch)
 			d.live, d.progress("").running = tt.live, tt.running
 			p.polls.quickest, p.round.saving = tt.way, tt.saving
@@ -64,7 +65,7 @@ func TestTheAnswersOfARoundShareOneCall(t *testing.T) {
 		defer p.end()
 		p.Relay, _ = NewRelay("http://127.0.0.1:1", "token", "")
 		p.Relay.SetTransport(http.NewFileTransportFS(fstest.MapFS{}))
-		p.polls.busy = true
+		p.polls.busy, p.polls.max = true, maxBatch
 		batch, last := p.addBatch(5)
 		last.live = true
 		p.beginRound(batch)

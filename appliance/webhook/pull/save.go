@@ -14,6 +14,7 @@ import (
 type changes struct {
 	deliveries []*pending
 	then       []func() // these run after the commit
+	needSync   bool     // they are more than the results of a burst
 	stalled    bool     // the disk is full: the changes must be saved before anything else is handed over
 }
 
@@ -38,6 +39,7 @@ func (p *Pull) saveEarlier(d *pending) {
 }
 
 func (p *Pull) markChanged(d *pending) {
+	p.unsaved.needSync = true
 	if !d.changed {
 		d.changed = true
 		p.unsaved.deliveries = append(p.unsaved.deliveries, d)
@@ -45,7 +47,8 @@ func (p *Pull) markChanged(d *pending) {
 }
 
 func (p *Pull) canCommit() bool {
-	return len(p.unsaved.deliveries)+len(p.unsaved.then) > 0 && !p.unsaved.stalled && p.failure == nil
+	hasWork := len(p.unsaved.deliveries)+len(p.unsaved.then) > 0 || p.unsaved.needSync
+	return hasWork && !p.unsaved.stalled && p.failure == nil
 }
 
 // commit saves all changes in one transaction.
@@ -58,7 +61,7 @@ func (p *Pull) commit() {
 		entries[i] = &d.entry
 	}
 	began := time.Now()
-	if err := p.Journal.Save(p.Now(), entries...); err != nil {
+	if err := p.write(entries); err != nil {
 		p.writeFailed(err)
 		return
 	}
@@ -78,6 +81,16 @@ func (p *Pull) commit() {
 	for _, then := range saved.then {
 		then()
 	}
+}
+
+// write saves entries, with a sync if the changes need one.
+func (p *Pull) write(entries []*journal.Entry) error {
+	if p.unsaved.needSync {
+		p.unsyncedSince = time.Time{}
+		return p.Journal.Save(p.Now(), entries...)
+	}
+	p.syncSoon()
+	return p.Journal.SaveUnsynced(p.Now(), entries...)
 }
 
 // canSaveResults reports whether the disk has the space for the results of more tries.

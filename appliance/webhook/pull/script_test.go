@@ -91,7 +91,7 @@ func TestAWebServerIsRunningWithoutASavedStart(t *testing.T) {
 	if _, e := h.interrupt(false, true); e.Targets[0].Running.IsZero() {
 		t.Errorf("the log has %+v, want it running", e.Targets)
 	}
-	if got, want := h.entry(1).Targets[0], (journal.Target{State: journal.Waiting}); got != want {
+	if got, want := h.entry(1).Targets[0], (journal.Target{State: journal.Waiting, Marked: true}); got != want {
 		t.Errorf("after a kill, the log has %+v, want %+v", got, want)
 	}
 }

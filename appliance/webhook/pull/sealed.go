@@ -29,6 +29,7 @@ type sealed struct {
 	ReceivedAt int64  `json:"receivedAt"` // Unix milliseconds
 	WaitedMs   *int64 `json:"waitedMs"`   // nil if the relay does not say
 	Restarted  bool   `json:"restarted"`  // the relay has restarted, so WaitedMs lacks the time in which its machine was off
+	Attempt    int    `json:"attempt"`    // how often the relay has handed it out since its start
 	Sealed     []byte `json:"sealed"`
 	Live       bool   `json:"live"` // the sender waits for a response
 

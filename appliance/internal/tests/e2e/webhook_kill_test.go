@@ -196,7 +196,11 @@ func audit(t *testing.T, sent []posted, got []handled, k *killer) {
 	t.Helper()
 	seen := map[string]int{}            // by delivery id
 	ids := map[string]map[string]bool{} // by message number
+	unmarked := 0
 	for _, g := range got {
+		if seen[g.ID] > 0 && g.Repeat == "" {
+			unmarked++
+		}
 		seen[g.ID]++
 		if ids[g.Number] == nil {
 			ids[g.Number] = map[string]bool{}
@@ -205,9 +209,9 @@ func audit(t *testing.T, sent []posted, got []handled, k *killer) {
 		if !g.Trusted {
 			t.Errorf("message %s: the signature by %s does not hold", g.Number, g.Scheme)
 		}
-		if g.Repeat != "" {
-			t.Errorf("message %s is signed and is called a repeat", g.Number)
-		}
+	}
+	if unmarked > k.others*len(schemes()) {
+		t.Errorf("%d were handled again without a mark, want that only for a try that a kill of the receiver has failed", unmarked)
 	}
 	live, lost, cut := 0, 0, 0
 	for _, p := range sent {

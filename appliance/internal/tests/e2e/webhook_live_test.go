@@ -90,16 +90,16 @@ func TestWebhookIsQueuedWhilePullIsDown(t *testing.T) {
 	h.receiver.await(t, 4)
 }
 
-// The delivery that a killed pull had handed over comes once more, with the same id.
+// The delivery that a killed pull had handed over comes once more, with the same id, and marked.
 func TestKilledPullDeliversAgainUnderTheSameID(t *testing.T) {
 	t.Parallel()
 	h, path := pulledHook(t, "held")
-	h.killWhileHandling(t, path)
+	h.killWhileHandling(t, path, "true")
 }
 
 // killWhileHandling kills the home side while it waits for the receiver's answer, and
-// starts it again.
-func (h *homeComputer) killWhileHandling(t *testing.T, path string) {
+// starts it again. repeat is the Holdmail-Repeat that the delivery must have then.
+func (h *homeComputer) killWhileHandling(t *testing.T, path, repeat string) {
 	t.Helper()
 	before := len(h.receiver.handled(t))
 	answered := make(chan answer, 1)
@@ -113,8 +113,8 @@ func (h *homeComputer) killWhileHandling(t *testing.T, path string) {
 	h.kill(t)
 	h.spawn(t)
 	again := h.receiver.await(t, before+2)[before+1]
-	if again.ID != first.ID || again.Repeat != "" {
-		t.Errorf("%q came again as %q, marked %q", first.ID, again.ID, again.Repeat)
+	if again.ID != first.ID || again.Repeat != repeat {
+		t.Errorf("%q came again as %q, marked %q; want the mark %q", first.ID, again.ID, again.Repeat, repeat)
 	}
 	if a := <-answered; a.Status != http.StatusOK {
 		t.Errorf("its sender was answered %d, want 200", a.Status)

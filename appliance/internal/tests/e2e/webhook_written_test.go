@@ -34,7 +34,7 @@ func TestHomeSideInTheManual(t *testing.T) {
 	if got.URL != "/in?a=%20" || got.OriginalURL != h.Public+path+"?a=%20" || got.SHA256 != fmt.Sprintf("%x", sha256.Sum256([]byte(body))) {
 		t.Errorf("the program got %+v", got)
 	}
-	h.killWhileHandling(t, path)
+	h.killWhileHandling(t, path, "")
 	h.restoreRelay(t, path)
 }
 

@@ -114,6 +114,9 @@ type Target struct {
 	// Started is saved before a script runs, and cleared with its result. If it is still set when the journal is reopened, the
 	// run is reported as an interrupted try.
 	Started time.Time `json:"started,omitzero"`
+	// Due is saved before a web server gets the delivery, and cleared with its result. If it is still set when the journal is
+	// reopened, the target is Marked instead.
+	Due bool `json:"due,omitempty"`
 	// CutShort counts the most recent consecutive tries that were interrupted because pull stopped or was killed.
 	CutShort int `json:"cutShort,omitempty"`
 	// Failure is the error from before a replay, for a delivery with an Age. If the delivery is too old for another try,
@@ -288,13 +291,14 @@ type storedTarget struct {
 	Withheld State  `json:"withheld,omitempty"` // the real state
 	Stderr   []byte `json:"stderr,omitempty"`   // it is stored as base64, so that its size does not depend on its characters
 	Stdout   []byte `json:"stdout,omitempty"`
-	Opening  uint64 `json:"opening,omitempty"` // the runs.opening value of the Journal that saved Started
+	Opening  uint64 `json:"opening,omitempty"` // the runs.opening value of the Journal that saved Started or Due
 }
 
 func (j *Journal) store(t Target) storedTarget {
 	t.Running, t.MadeUpBy = time.Time{}, 0
+	t.Due = t.Due && t.State == Waiting
 	s := storedTarget{Target: t, Stderr: []byte(t.Stderr), Stdout: []byte(t.Stdout)}
-	if !t.Started.IsZero() {
+	if !t.Started.IsZero() || t.Due {
 		s.Opening = j.runs.opening()
 	}
 	if t.State == Skipped || t.State == Superseded || t.State == Dropped {
@@ -308,6 +312,9 @@ func (j *Journal) target(id string, s storedTarget) Target {
 	t := s.Target
 	t.State, t.Stderr, t.Stdout = cmp.Or(s.Withheld, s.State), string(s.Stderr), string(s.Stdout)
 	t.Running = j.runs.since(id, t.To)
+	if t.Due && s.Opening != j.runs.opening() {
+		t.Due, t.Marked = false, true
+	}
 	if !t.Started.IsZero() && s.Opening != j.runs.opening() {
 		return t.killed()
 	}

@@ -21,7 +21,7 @@ import (
 
 // The layout of the file. A file of version 1 has only a ledger.
 //
-//	holdmail-ledger   schema; since, in Unix milliseconds
+//	holdmail-ledger   schema; since, in Unix milliseconds; open, which outlasts a crash
 //	entries           the ledger, which the type ledger describes
 //	log               number -> the record of a delivery
 //	requests          number -> the sealed request; see spacers
@@ -34,6 +34,7 @@ var (
 	requestTree = []byte("requests")
 	schemaKey   = []byte("schema")
 	sinceKey    = []byte("since")
+	openKey     = []byte("open")
 )
 
 // Open opens the journal at path, and creates the file if it does not exist. The folder must
@@ -125,7 +126,9 @@ func (j *Journal) initialize() error {
 		if err := j.loadSince(boltfile.TreeOf(tx, headTree), time.Now()); err != nil {
 			return err
 		}
-		return boltfile.TreeOf(tx, headTree).Put(schemaKey, []byte{schemaVersion})
+		head := boltfile.TreeOf(tx, headTree)
+		j.interrupted.Store(head.Get(openKey) != nil)
+		return errors.Join(head.Put(openKey, []byte{1}), head.Put(schemaKey, []byte{schemaVersion}))
 	})
 	if hasTrees && durable.IsFull(err) {
 		return nil
@@ -174,9 +177,21 @@ func (j *Journal) Close() error {
 	defer j.mu.Unlock()
 	j.closeRecent()
 	j.db.NoFreelistSync = false
-	_ = j.update(func(tx *bbolt.Tx) error { return boltfile.TreeOf(tx, headTree).Put(schemaKey, []byte{schemaVersion}) })
+	_ = j.update(func(tx *bbolt.Tx) error {
+		if j.Interrupted() {
+			return nil
+		}
+		return boltfile.TreeOf(tx, headTree).Delete(openKey)
+	})
 	return j.db.Close()
 }
+
+// Interrupted reports whether a process has ended without closing the journal, so that it may have handed over deliveries
+// that it has not saved. That holds, also for later processes, until one calls Recovered.
+func (j *Journal) Interrupted() bool { return j.interrupted.Load() }
+
+// Recovered notes that all deliveries from before an interruption have been fetched again.
+func (j *Journal) Recovered() { j.interrupted.Store(false) }
 
 // update runs fn in a transaction, which is on the disk once update returns nil.
 func (j *Journal) update(fn func(*bbolt.Tx) error) error {

@@ -31,7 +31,7 @@ func TestTheJournalAndItsResultsAreSynced(t *testing.T) {
 		Prepare: func(t *testing.T, folder string) func() error {
 			f := &resultsFile{path: filepath.Join(folder, "results")}
 			t.Cleanup(func() { f.close() })
-			return func() error { return f.add([]result{{}}) }
+			return func() error { return f.add([]result{{}}, true) }
 		},
 	})
 }

@@ -19,6 +19,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/bbolt"
@@ -59,6 +60,8 @@ type Journal struct {
 	limits Limits
 	since  time.Time
 	runs   runs
+
+	interrupted atomic.Bool
 
 	mu       sync.Mutex // guards the rest; held while writing
 	ledger   ledger

@@ -20,7 +20,7 @@ import (
 )
 
 // recent has the results that are on the disk, but not yet in the log. A commit syncs the disk twice, and a backlog needs a
-// result on the disk after each delivery. Save therefore writes such results to a file of their own, with one sync, and the
+// result on the disk after each delivery. Save therefore writes such results to a file of their own, with at most one sync, and the
 // next commit moves them to the log. The counts of the log include them, and the ledger answers the same without them.
 type recent struct {
 	results results
@@ -67,9 +67,10 @@ func (j *Journal) recentResults() results {
 }
 
 // saveRecent saves entries as recent results, and reports whether it has. Otherwise they need a commit, which also reports
-// a disk that fails. The last results of a backlog get a commit, so that the log of an idle journal is complete.
-func (j *Journal) saveRecent(now time.Time, entries []*Entry) bool {
-	if j.recent.unsure || len(entries) == 0 || j.log.waiting <= int64(len(entries)) || j.log.bytes > j.limits.LogBytes {
+// a disk that fails. The last synced results of a backlog get a commit, so that the log of an idle journal is complete.
+func (j *Journal) saveRecent(now time.Time, entries []*Entry, sync bool) bool {
+	areLast := sync && j.log.waiting <= int64(len(entries))
+	if j.recent.unsure || len(entries) == 0 || areLast || j.log.bytes > j.limits.LogBytes {
 		return false
 	}
 	var saved []result
@@ -88,7 +89,7 @@ func (j *Journal) saveRecent(now time.Time, entries []*Entry) bool {
 		}
 		return nil
 	})
-	return err == nil && len(saved) == len(entries) && j.recent.file.add(saved) == nil && j.addRecent(saved) == nil
+	return err == nil && len(saved) == len(entries) && j.recent.file.add(saved, sync) == nil && j.addRecent(saved) == nil
 }
 
 // addRecent adds results to j.recent and to the usage counters. It ignores those that match no record in the log.
@@ -198,8 +199,8 @@ type resultsFile struct {
 	end  int64    // the offset after the frames since the last commit
 }
 
-// add writes a frame. Once it returns nil, the results survive a crash.
-func (f *resultsFile) add(saved []result) error {
+// add writes a frame. Once it returns nil, the results survive a kill. With sync, they and all earlier ones survive a power cut.
+func (f *resultsFile) add(saved []result, sync bool) error {
 	text, err := json.Marshal(saved)
 	if err != nil {
 		return err
@@ -215,8 +216,10 @@ func (f *resultsFile) add(saved []result) error {
 	if _, err := f.file.WriteAt(frame, f.end); err != nil {
 		return err
 	}
-	if err := syncData(f.file); err != nil {
-		return err
+	if sync {
+		if err := syncData(f.file); err != nil {
+			return err
+		}
 	}
 	f.end += int64(len(frame))
 	return nil
@@ -290,7 +293,7 @@ func (f *resultsFile) close() bool {
 	if f.file == nil {
 		return false
 	}
-	_ = f.file.Close() // all frames are synced
+	_ = f.file.Close() // a commit follows
 	f.file = nil
 	return true
 }

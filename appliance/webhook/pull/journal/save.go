@@ -23,10 +23,18 @@ const appendFill = 0.95
 // If the log would become too large, Save removes settled deliveries, and owed failures last. The ledger
 // counts an entry's age from now, or from the time at which the relay claims to have received a
 // delivery, whichever is later.
-func (j *Journal) Save(now time.Time, entries ...*Entry) error {
+func (j *Journal) Save(now time.Time, entries ...*Entry) error { return j.saveAll(now, entries, true) }
+
+// SaveUnsynced is like Save, but may leave out the sync. The changes then survive the end of the process, and a power cut
+// only after the next Save, which needs no entries.
+func (j *Journal) SaveUnsynced(now time.Time, entries ...*Entry) error {
+	return j.saveAll(now, entries, false)
+}
+
+func (j *Journal) saveAll(now time.Time, entries []*Entry, sync bool) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.saveRecent(now, entries) {
+	if j.saveRecent(now, entries, sync) {
 		return nil
 	}
 	numbers := make([]uint64, len(entries))
