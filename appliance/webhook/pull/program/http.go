@@ -21,12 +21,9 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookheader"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/target"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/timelimit"
-	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 )
-
-const maxDialTimeout = 10 * time.Second
 
 // HTTP is a Handler that sends each request on to a program on this computer or its
 // network.
@@ -34,6 +31,7 @@ type HTTP struct {
 	target  target.URL
 	timeout time.Duration
 	client  *http.Client // its limit for connecting follows from that timeout
+	bursts  bursts
 	checks  checks
 }
 
@@ -44,19 +42,10 @@ func NewHTTP(url string, timeout time.Duration) (*HTTP, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &HTTP{target: to, timeout: timeout, client: newClient(timeout)}, nil
+	return &HTTP{target: to, timeout: timeout, client: newClient(timeout, false)}, nil
 }
 
-// dialTimeout is shorter than the timeout of a request, so that a computer that is asleep counts as unreachable and not as
-// a failed try.
-func dialTimeout(timeout time.Duration) time.Duration { return min(timeout/2, maxDialTimeout) }
-
-func newClient(timeout time.Duration) *http.Client {
-	dialer := outgoing.Dialer{Timeout: dialTimeout(timeout), Neighbours: true, Proxy: http.ProxyURL(nil)}
-	transport := dialer.ClientTransport() // it sends only the sender's own Accept-Encoding
-	transport.DisableKeepAlives = true    // on a reused connection, a stopped program would look like a failed request, not like an unreachable one
-	return &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-}
+func (h *HTTP) timeoutOf(hook pull.Hook) time.Duration { return cmp.Or(hook.Timeout, h.timeout) }
 
 // String returns the target without its password.
 func (h *HTTP) String() string { return h.target.String() }
@@ -65,6 +54,8 @@ func (h *HTTP) String() string { return h.target.String() }
 // redirect. It leaves out a body over 1 MiB. A status below 200 or above 599 becomes a 502. It follows a 307 or 308 within
 // the same origin and, if the hook has paths, only to one that a sender could call too. It refuses a form with a parameter
 // that the target's query sets. If the hook says how a program shows that it is ready, Deliver asks for that first.
+//
+// The requests of a burst share connections. If such a connection breaks, Deliver sends the request again, marked as a repeat.
 func (h *HTTP) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, error) {
 	req, err := h.Request(ctx, d)
 	if err != nil {
@@ -85,21 +76,12 @@ func (h *HTTP) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, 
 	}
 }
 
-// send sends the request to one URL.
-func (h *HTTP) send(ctx context.Context, d pull.Delivery, to *url.URL) (webhook.Response, error) {
-	req, err := request(ctx, d, to)
-	if err != nil {
-		return webhook.Response{}, err
-	}
-	return h.call(req, d.Hook, "answer", readAnswer)
-}
+// late is the error of a program that has not answered within the timeout.
+type late struct{ error }
 
 // call makes a request, and reads the response, within the timeout of a hook. verb is for timelimit.Error.
-func (h *HTTP) call(req *http.Request, hook pull.Hook, verb string, read func(*http.Response) (webhook.Response, error)) (answer webhook.Response, err error) {
-	ctx, client, timeout := req.Context(), h.client, cmp.Or(hook.Timeout, h.timeout)
-	if dialTimeout(timeout) != dialTimeout(h.timeout) {
-		client = newClient(timeout)
-	}
+func (h *HTTP) call(client *http.Client, req *http.Request, hook pull.Hook, verb string, read func(*http.Response) (webhook.Response, error)) (answer webhook.Response, err error) {
+	ctx, timeout := req.Context(), h.timeoutOf(hook)
 	if timeout > 0 {
 		var stop func()
 		ctx, stop = timelimit.Start(ctx, timeout)
@@ -111,7 +93,7 @@ func (h *HTTP) call(req *http.Request, hook pull.Hook, verb string, read func(*h
 		answer, err = read(res)
 	}
 	if err != nil && timelimit.IsOver(ctx) {
-		return answer, timelimit.Error(verb, timeout, hook.Name)
+		return answer, late{timelimit.Error(verb, timeout, hook.Name)}
 	}
 	return answer, sendError(err)
 }
@@ -179,9 +161,12 @@ func (h *HTTP) redirect(d pull.Delivery, from *url.URL, answer webhook.Response)
 	return to
 }
 
-func origin(u *url.URL) string {
+func origin(u *url.URL) string { return u.Scheme + "://" + address(u) }
+
+// address returns the host and the port of a URL.
+func address(u *url.URL) string {
 	port := cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
-	return u.Scheme + "://" + strings.ToLower(u.Hostname()) + ":" + port
+	return net.JoinHostPort(strings.ToLower(u.Hostname()), port)
 }
 
 // isInPaths reports whether a sender could reach the path of a URL through a hook.
@@ -234,7 +219,7 @@ func (h *HTTP) statusOf(ctx context.Context, hook pull.Hook, url string) (int, e
 	if err != nil {
 		return 0, sendError(err)
 	}
-	answer, err := h.call(req, hook, "answer the GET of ready=", func(res *http.Response) (webhook.Response, error) {
+	answer, err := h.call(h.loneClient(h.timeoutOf(hook)), req, hook, "answer the GET of ready=", func(res *http.Response) (webhook.Response, error) {
 		return webhook.Response{Status: res.StatusCode}, nil
 	})
 	return answer.Status, err

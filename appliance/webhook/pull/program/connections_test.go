@@ -1,0 +1,144 @@
+package program
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/webhook"
+	"github.com/holdmail/holdmail/appliance/webhook/pull"
+)
+
+// burstServer is a program that notes how each request has come.
+type burstServer struct {
+	*httptest.Server
+	mu    sync.Mutex // guards the rest
+	conns map[string]bool
+	got   []string
+}
+
+// startBurst returns a program, and a handler that has a connection to it in a burst that never ends. later answers all
+// requests after the first.
+func startBurst(t *testing.T, timeout time.Duration, later func(s *burstServer, r *http.Request)) (*burstServer, *HTTP) {
+	t.Helper()
+	s := &burstServer{conns: map[string]bool{}}
+	s.Server = httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		io.Copy(io.Discard, r.Body)
+		s.mu.Lock()
+		how := map[bool]string{false: "new", true: "reused"}[s.conns[r.RemoteAddr]]
+		if r.Header.Get(HeaderRepeat) != "" {
+			how += "+repeat"
+		}
+		s.conns[r.RemoteAddr], s.got = true, append(s.got, how)
+		isFirst := len(s.got) == 1
+		s.mu.Unlock()
+		if !isFirst {
+			later(s, r)
+		}
+	}))
+	t.Cleanup(s.Close)
+	h, err := NewHTTP(s.URL, timeout)
+	if err != nil {
+		t.Fatal(err)
+	}
+	client := newClient(time.Minute, true)
+	client.Transport.(*http.Transport).IdleConnTimeout = 0
+	h.bursts.clients = map[time.Duration]*http.Client{timeout: client}
+	res, err := client.Get(s.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	res.Body.Close()
+	return s, h
+}
+
+func (s *burstServer) want(t *testing.T, want string) {
+	t.Helper()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if got := strings.Join(s.got[1:], " "); got != want {
+		t.Errorf("the requests came as %q, want %q", got, want)
+	}
+}
+
+func event(method, body string) pull.Delivery {
+	return pull.Delivery{ID: "d1", Request: webhook.Request{
+		Method: method, URL: "https://relay.example/hooks/id", Body: []byte(body), Headers: [][2]string{{"Idempotency-Key", "1"}},
+	}}
+}
+
+func TestOnlyAResponseWithAnEndOfItsOwnBeginsABurst(t *testing.T) {
+	for _, length := range []int64{-1, 0} {
+		b := bursts{clients: map[time.Duration]*http.Client{}}
+		b.begin(time.Minute, &http.Response{ProtoMajor: 1, ContentLength: length})
+		for b.client(time.Minute) == nil && length >= 0 { // on a busy machine the burst may be over already
+			b.begin(time.Minute, &http.Response{ProtoMajor: 1, ContentLength: length})
+		}
+		if length < 0 && b.client(time.Minute) != nil {
+			t.Error("a response without a length has begun a burst")
+		}
+		for end := time.Now().Add(time.Minute); b.client(time.Minute) != nil; time.Sleep(burstTime / 10) {
+			if time.Now().After(end) {
+				t.Fatal("the burst does not end")
+			}
+		}
+	}
+}
+
+func TestARequestOnABrokenConnectionComesAgainAsARepeat(t *testing.T) {
+	for _, tt := range []struct{ method, body, want string }{
+		{"POST", "x", "reused reused new+repeat new"},
+		{"GET", "x", "reused reused new+repeat new"},
+		{"GET", "", "new new new"},
+	} {
+		s, h := startBurst(t, time.Minute, func(s *burstServer, _ *http.Request) {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			if len(s.got) == 3 && s.got[2] == "reused" {
+				panic(http.ErrAbortHandler)
+			}
+		})
+		for range 3 {
+			if answer, err := h.Deliver(t.Context(), event(tt.method, tt.body)); err != nil || answer.Status != http.StatusOK {
+				t.Errorf("%s of %q: got %d, %v; want 200", tt.method, tt.body, answer.Status, err)
+			}
+		}
+		s.want(t, tt.want)
+	}
+}
+
+func TestWhatBecomesOfATryWithoutAResponseOnAReusedConnection(t *testing.T) {
+	hangUp := func(*burstServer, *http.Request) { panic(http.ErrAbortHandler) }
+	hang := func(_ *burstServer, r *http.Request) { <-r.Context().Done() }
+	stop := func(then func(*burstServer, *http.Request)) func(*burstServer, *http.Request) {
+		return func(s *burstServer, r *http.Request) { s.Listener.Close(); then(s, r) }
+	}
+	for _, tt := range []struct {
+		name                string
+		program             func(*burstServer, *http.Request)
+		timeout             time.Duration
+		unreachable, marked bool
+		want                string
+	}{
+		{"the program has stopped", stop(hangUp), time.Minute, true, true, "reused"},
+		{"its computer has gone silent", stop(hang), 4 * time.Second, true, true, "reused"},
+		{"it fails at this request", hangUp, time.Minute, false, true, "reused new+repeat"},
+		{"it takes too long", hang, 4 * time.Second, false, false, "reused"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			s, h := startBurst(t, tt.timeout, tt.program)
+			_, err := h.Deliver(t.Context(), event("POST", "x"))
+			_, marked := errors.AsType[mayHaveRun](err)
+			if err == nil || errors.Is(err, pull.ErrUnreachable) != tt.unreachable || marked != tt.marked {
+				t.Errorf("got %v, marked: %v; want an error, unreachable: %v, marked: %v", err, marked, tt.unreachable, tt.marked)
+			}
+			s.want(t, tt.want)
+		})
+	}
+}
