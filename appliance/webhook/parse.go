@@ -71,17 +71,29 @@ func (t *body) UnmarshalJSON(b []byte) error {
 
 func (t *body) UnmarshalJSONFrom(in *jsontext.Decoder) error {
 	var form struct {
-		Text   *string `json:"text"`
-		Base64 []byte  `json:"base64"`
+		Text   *unquoted `json:"text"`
+		Base64 []byte    `json:"base64"`
 	}
 	switch {
 	case json.UnmarshalDecode(in, &form) != nil, (form.Text == nil) == (form.Base64 == nil):
 		return errBody
 	case form.Text != nil:
-		*t = []byte(*form.Text)
+		*t = body(*form.Text)
 	default:
 		*t = form.Base64
 	}
+	return nil
+}
+
+// unquoted is decoded from a JSON string, without the copy that a Go string would need.
+type unquoted []byte
+
+func (u *unquoted) UnmarshalJSONFrom(in *jsontext.Decoder) error {
+	quoted, err := in.ReadValue()
+	if err != nil || quoted.Kind() != '"' {
+		return errBody
+	}
+	*u, _ = jsontext.AppendUnquote(make([]byte, 0, len(quoted)), quoted) // it replaces invalid UTF-8, as encoding/json does
 	return nil
 }
 

@@ -229,7 +229,12 @@ func (p *Pull) begin(d *pending, live bool) {
 	d.live = live && first.State == journal.Waiting && !q.down
 	free := d.live && d.filtered.skip == nil && p.isFreeFor(q, d) && len(p.turns) == 0 && p.canStart(d.entry.Size)
 	if d.live {
-		p.after(MaxDeadline, func() { p.releaseSender(d) })
+		id := d.entry.ID // the alarm must not keep a settled delivery in memory
+		p.after(MaxDeadline, func() {
+			if d := p.pending[id]; d != nil {
+				p.releaseSender(d)
+			}
+		})
 	}
 	if !free {
 		senderWaits, isRepeat := d.live, !d.entry.Waits()

@@ -180,9 +180,10 @@ func identifySigned(h Hook, path string, r webhook.Request, proof signature.Proo
 // well-known headers. It reports whether an equal digest proves that it is the same request.
 func digest(h Hook, path string, r webhook.Request) (sum [sha256.Size]byte, proven bool) {
 	d := sha256.New()
-	for _, s := range []string{h.ID + path, r.Method, r.Query(), string(r.Body)} {
+	for _, s := range []string{h.ID + path, r.Method, r.Query()} {
 		writeWithLength(d, s)
 	}
+	writeWithLength(d, r.Body)
 	for _, header := range r.Headers {
 		name := strings.ToLower(header[0])
 		if strings.Contains(name, "signature") || strings.Contains(name, "-hmac-") || isWellKnown(name) {
@@ -196,7 +197,7 @@ func digest(h Hook, path string, r webhook.Request) (sum [sha256.Size]byte, prov
 
 // writeWithLength writes a string after its length, so that different lists of strings give
 // different digests.
-func writeWithLength(d hash.Hash, s string) {
+func writeWithLength[Text string | []byte](d hash.Hash, s Text) {
 	d.Write(binary.BigEndian.AppendUint64(nil, uint64(len(s))))
 	d.Write([]byte(s))
 }

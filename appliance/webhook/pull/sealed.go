@@ -4,7 +4,10 @@ import (
 	"errors"
 	"io"
 	"math"
+	"runtime"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -60,12 +63,21 @@ type batch struct {
 	register   bool // the relay has other hooks than the poll has named
 }
 
-// open decrypts the deliveries.
+// open decrypts the deliveries, on all processors.
 func (b batch) open(key seal.Key) {
-	for i := range b.deliveries {
-		s := &b.deliveries[i]
-		s.request, s.path, s.err = open(key, s.ID, s.received(), s.Hook, s.Sealed)
+	var next atomic.Int64
+	work := func() {
+		for i := next.Add(1) - 1; i < int64(len(b.deliveries)); i = next.Add(1) - 1 {
+			s := &b.deliveries[i]
+			s.request, s.path, s.err = open(key, s.ID, s.received(), s.Hook, s.Sealed)
+		}
 	}
+	var g sync.WaitGroup
+	for range min(len(b.deliveries), runtime.GOMAXPROCS(0)) - 1 {
+		g.Go(work)
+	}
+	work()
+	g.Wait()
 }
 
 // readBatch reads {"deliveries":[...]} with at most max deliveries. It reads one at a

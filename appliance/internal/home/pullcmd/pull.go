@@ -132,8 +132,6 @@ func (c Pull) Run(ctx context.Context) error {
 	p.Once, p.Only, p.TryFor = c.Once, c.only, time.Duration(c.TryFor)
 	if c.Offline {
 		p.Relay = nil
-	} else {
-		collectRarely(ctx)
 	}
 	report := c.report(computer, p, log)
 	p.Hooks = func() ([]pull.Hook, error) {

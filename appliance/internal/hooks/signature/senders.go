@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook"
@@ -65,8 +66,11 @@ type Sender struct {
 	usualHeaders []string
 }
 
-// senders returns the table. docs/dev/architecture.md says how to add a row.
-func senders() []Sender {
+// senders returns the table, which callers must not change.
+var senders = sync.OnceValue(newSenders)
+
+// newSenders builds the table. docs/dev/architecture.md says how to add a row.
+func newSenders() []Sender {
 	return []Sender{
 		// The id is in the body, and a resend has a new time. Stripe names no limit for ordinary events.
 		// Sources: docs.stripe.com/webhooks, and the npm package stripe.
@@ -202,7 +206,7 @@ func (errUnknown) Error() string { return "want " + Names() }
 
 // named returns the senders that a hook can name.
 func named() []Sender {
-	return slices.DeleteFunc(senders(), func(s Sender) bool { return s.Name == "" })
+	return slices.DeleteFunc(slices.Clone(senders()), func(s Sender) bool { return s.Name == "" })
 }
 
 // Names returns the senders that Of knows, as a list in a sentence.

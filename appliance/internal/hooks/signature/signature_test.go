@@ -158,7 +158,7 @@ func FuzzSignatures(f *testing.F) {
 	f.Add("v1,AA== v1,", "-1", []byte("{}"))
 	f.Fuzz(func(t *testing.T, value, other string, body []byte) {
 		now := time.Unix(1760000000, 0)
-		for _, s := range slices.DeleteFunc(senders(), func(s Sender) bool { return s.Name == "" }) {
+		for _, s := range named() {
 			a := Arrival{Received: now, URLs: []string{"https://relay.example/hooks/a"}, Request: webhook.Request{Body: body, Headers: [][2]string{
 				{"Content-Type", "application/x-www-form-urlencoded"}, {"Webhook-Id", "m" + other}, {"Webhook-Timestamp", other}, {"X-Slack-Request-Timestamp", other},
 				{"Stripe-Signature", value}, {"X-Slack-Signature", value}, {"Webhook-Signature", value}, {"X-Twilio-Signature", value}, {"X-Hub-Signature-256", value},

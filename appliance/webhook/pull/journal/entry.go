@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // State is what became of a delivery at one target.
@@ -76,6 +77,8 @@ type Entry struct {
 	Sealed []byte `json:"-"`
 	// LogBytes is what the delivery takes in the log. A new entry has 0 until it is read from the journal.
 	LogBytes int64 `json:"-"`
+
+	sealedBytes int // the length of Sealed, once Save has dropped that; 0 in an entry that was read
 }
 
 // Target is what became of a delivery at one target.
@@ -195,9 +198,13 @@ func (t Target) withholdsRepeats() bool {
 // latestDate returns the later of Received and Signed. The ledger must detect replays dated up to that time.
 func (e *Entry) latestDate() time.Time { return times.Later(e.Received, e.Signed) }
 
-// sizeInLog returns what an entry with its sealed request takes in the log.
-func (e *Entry) sizeInLog(sealed []byte) int64 {
-	size := len(sealed) + recordBytes
+// sizeInLog returns what an entry with its sealed request takes in the log. It looks the request up only if it must, because
+// that brings the request's pages into memory.
+func (e *Entry) sizeInLog(requests boltfile.Tree, key []byte) int64 {
+	size := recordBytes + e.sealedBytes
+	if e.sealedBytes == 0 {
+		size += len(requests.Get(key))
+	}
 	for _, t := range e.Targets {
 		size += base64.StdEncoding.EncodedLen(len(t.Stderr) + len(t.Stdout))
 	}

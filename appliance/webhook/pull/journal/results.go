@@ -81,7 +81,7 @@ func (j *Journal) saveRecent(now time.Time, entries []*Entry, sync bool) bool {
 			if !parseHead(old).waits || !isRecorded(boltfile.TreeOf(tx, ledgerTree), e) {
 				return nil
 			}
-			record, err := j.pack(e, key, headOf(e, e.sizeInLog(boltfile.TreeOf(tx, requestTree).Get(key))))
+			record, err := j.pack(e, key, headOf(e, e.sizeInLog(boltfile.TreeOf(tx, requestTree), key)))
 			if err != nil {
 				return err
 			}

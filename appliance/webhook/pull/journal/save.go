@@ -50,6 +50,9 @@ func (j *Journal) saveAll(now time.Time, entries []*Entry, sync bool) error {
 		return err
 	}
 	for i, e := range entries {
+		if e.Number == 0 {
+			e.sealedBytes = len(e.Sealed)
+		}
 		e.Number, e.Sealed = numbers[i], nil
 	}
 	return nil
@@ -67,7 +70,7 @@ func (j *Journal) save(t trees, e *Entry, now time.Time) (number uint64, err err
 		}
 	}
 	key := numberKey(number)
-	h := headOf(e, e.sizeInLog(t.requests.Get(key)))
+	h := headOf(e, e.sizeInLog(t.requests, key))
 	var before Entry
 	if old := t.log.Get(key); old != nil {
 		j.log.subtract(parseHead(old))
