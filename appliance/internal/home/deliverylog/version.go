@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
 	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/filelock"
@@ -74,12 +75,26 @@ func shownVersion(state string) (version string, shown bool) {
 	return string(text), err == nil
 }
 
+// askTimeout is how long pull may take to tell its version.
+const askTimeout = 10 * time.Second
+
+// askVersion returns the version of a pull that could not write its file, as on a full disk.
+func askVersion(ctx context.Context, socket string) (version string, shown bool) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	version, err := history.Client{Socket: socket}.Version(ctx)
+	return version, err == nil
+}
+
 // CompareVersions returns an OtherVersion if the pull in a state folder has another version or shows none. The error is
 // localserver.ErrNotRunning if this user finds neither a version nor a socket there.
-func CompareVersions(s settings.Settings, state string) error {
+func CompareVersions(ctx context.Context, s settings.Settings, state string) error {
 	socket := filepath.Join(state, settings.SocketName)
 	listened := localserver.Listens(socket)
 	running, shown := shownVersion(state)
+	if !shown && listened {
+		running, shown = askVersion(ctx, socket)
+	}
 	// A pull shows its version for longer than it listens. One that starts or stops meanwhile fails one of the two tests.
 	listens := listened && localserver.Listens(socket)
 	if !shown && !listens {
@@ -101,14 +116,14 @@ func (f Flags) CheckPull(ctx context.Context) error {
 	starting, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for {
-		if err := CompareVersions(f.Settings, state); !errors.Is(err, localserver.ErrNotRunning) {
+		if err := CompareVersions(ctx, f.Settings, state); !errors.Is(err, localserver.ErrNotRunning) {
 			return err
 		}
 		if !isLocked(file) {
 			return nil
 		}
 		if times.Sleep(starting, 50*time.Millisecond) != nil {
-			return fmt.Errorf("another process has %s open, and shows no version: unless that is a command such as hook log, %w", file, OtherVersion{Own: f.ExactVersion()})
+			return fmt.Errorf("another process has %s open, and shows no version: unless that is a command such as hook log, or a pull that could not write to that folder at its start, %w", file, OtherVersion{Own: f.ExactVersion()})
 		}
 	}
 }

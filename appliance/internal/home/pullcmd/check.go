@@ -95,12 +95,12 @@ func (d Check) check(ctx context.Context) ([]doctor.Finding, error) {
 	h.Pull = withSearchPath(d.Settings, func() (*homedoctor.PullStatus, error) { return home.ReadStatus(h.Files.Status) })
 	h.Files.Settings, h.Files.Overridden = d.FileName(), d.overridden()
 	_, h.Pairing = keyfile.Check(computer.KeyFile, d.Computer())
-	return slices.Concat(d.checkVersion(computer), readDismissed(computer.State).Apply(homedoctor.Check(ctx, h)), accessHints(computer, target), bootHints()), nil
+	return slices.Concat(d.checkVersion(ctx, computer), readDismissed(computer.State).Apply(homedoctor.Check(ctx, h)), accessHints(computer, target), bootHints()), nil
 }
 
 // checkVersion reports a running pull of another version. The other checks report one that is stopped or stuck.
-func (d Check) checkVersion(computer home.Computer) []doctor.Finding {
-	other, differs := errors.AsType[deliverylog.OtherVersion](deliverylog.CompareVersions(d.Settings, computer.State))
+func (d Check) checkVersion(ctx context.Context, computer home.Computer) []doctor.Finding {
+	other, differs := errors.AsType[deliverylog.OtherVersion](deliverylog.CompareVersions(ctx, d.Settings, computer.State))
 	if !differs {
 		return nil
 	}

@@ -120,7 +120,7 @@ func (c Pull) Run(ctx context.Context) error {
 		return err
 	}
 	if release, err := deliverylog.ShowVersion(computer.State, c.ExactVersion()); err != nil {
-		log.Warn("hooks cannot be changed while this pull is running", "cause", err)
+		log.Warn("commands can learn the version of this pull only from its socket", "cause", err)
 	} else {
 		defer release()
 	}

@@ -24,7 +24,7 @@ import (
 func (c Pull) show(ctx context.Context, p *pull.Pull, computer home.Computer, report *statusReport, log *slog.Logger) (stop func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var g sync.WaitGroup
-	deliveries := &history.Log{Journal: p.Journal, Change: p.Again, Reload: p.Reload, Hooks: p.Hooks}
+	deliveries := &history.Log{Journal: p.Journal, Change: p.Again, Reload: p.Reload, Hooks: p.Hooks, Version: c.ExactVersion()}
 	p.Report = report.update
 	p.Tried = func(e journal.Entry) {
 		report.tried(e)

@@ -69,6 +69,14 @@ func (c Client) Reload(ctx context.Context) error {
 	return nil
 }
 
+// Version returns Log.Version. Release 12 and earlier ones answer with an error.
+func (c Client) Version(ctx context.Context) (string, error) {
+	for l, err := range c.ask(ctx, versionPath, question{}) {
+		return l.Version, err
+	}
+	return "", nil
+}
+
 func found(lines iter.Seq2[line, error]) entries {
 	return func(yield func(journal.Entry, error) bool) {
 		for l, err := range lines {

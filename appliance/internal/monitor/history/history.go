@@ -57,6 +57,8 @@ type Log struct {
 	// Hooks returns the hooks as they are now, so that Again knows their orders and targets. If it is nil or fails, Again
 	// chooses as for the order "strict".
 	Hooks func() ([]pull.Hook, error)
+	// Version is the version of the pull that runs.
+	Version string
 
 	followers followers
 }

@@ -21,6 +21,7 @@ const (
 	againPath   = "/again"   // requeues deliveries, and sends their numbers
 	dropPath    = "/drop"    // ends the tries of deliveries, and sends their numbers
 	reloadPath  = "/reload"  // has the hooks read and registered
+	versionPath = "/version" // sends the version of pull
 
 	maxQuestion  = 1 << 20 // bytes
 	maxFollowers = 8       // followers may take only some of the connections that localserver.Serve allows
@@ -38,6 +39,7 @@ type line struct {
 	Entry   *journal.Entry `json:"entry,omitempty"`
 	Sealed  []byte         `json:"sealed,omitempty"`
 	Numbers []uint64       `json:"numbers,omitempty"`
+	Version string         `json:"version,omitempty"`
 	Error   string         `json:"error,omitempty"`
 	Done    bool           `json:"done,omitempty"`
 }
@@ -67,6 +69,7 @@ func (s *Server) Serve(ctx context.Context, log *slog.Logger) {
 	calls.HandleFunc("POST "+againPath, answer(s.again))
 	calls.HandleFunc("POST "+dropPath, answer(s.drop))
 	calls.HandleFunc("POST "+reloadPath, answer(s.reload))
+	calls.HandleFunc("POST "+versionPath, answer(s.version))
 	localserver.Serve(ctx, s.socket, calls, log)
 }
 
@@ -118,6 +121,10 @@ func (s *Server) reload(ctx context.Context, _ question, _ *output) error {
 		return errors.ErrUnsupported
 	}
 	return s.log.Reload(ctx)
+}
+
+func (s *Server) version(_ context.Context, _ question, out *output) error {
+	return out.write(line{Version: s.log.Version})
 }
 
 // answer returns a handler that reads the question, and ends the response with its last line.
