@@ -9,6 +9,10 @@ import (
 	"iter"
 	"net/http"
 
+	jsonv2 "github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+	jsonv1 "github.com/go-json-experiment/json/v1"
+
 	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
@@ -104,7 +108,8 @@ func (c Client) ask(ctx context.Context, path string, q question) iter.Seq2[line
 			return
 		}
 		defer answer.Close()
-		for in := json.NewDecoder(answer); ; {
+		// These options accept what encoding/json does, without its pass that only checks the syntax.
+		for in := jsontext.NewDecoder(answer, jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false)); ; {
 			l, err := next(in)
 			if l.Done || !yield(l, err) || err != nil {
 				return
@@ -114,8 +119,8 @@ func (c Client) ask(ctx context.Context, path string, q question) iter.Seq2[line
 }
 
 // next returns the next line of a response, or the error that it has.
-func next(in *json.Decoder) (l line, err error) {
-	if err := in.Decode(&l); err != nil {
+func next(in *jsontext.Decoder) (l line, err error) {
+	if err := jsonv2.UnmarshalDecode(in, &l); err != nil {
 		return l, fmt.Errorf("holdmail pull has stopped: %w", err)
 	}
 	if l.Error != "" {

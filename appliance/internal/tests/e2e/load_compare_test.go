@@ -84,6 +84,8 @@ func costs() []comparison {
 		{"live webhooks, one sender, KB that pull writes", map[string]measurement{onFile: liveWrites(1, 500), onCard: liveWrites(1, 60)}},
 		{"live webhooks, 16 senders, µs of pull's processor time", map[string]measurement{onFile: liveCost(16, 2000, microseconds)}},
 		{"live webhooks, 16 senders, MiB of pull's memory", map[string]measurement{onFile: liveCost(16, 2000, highestMemory)}},
+		{"hook log of 1,000 webhooks, ms", command(hookLogTime(1000))},
+		{"hook log of 10,000 webhooks, ms", command(hookLogTime(10_000))},
 		{"identity show, ms of processor time", command(commandTime(20, showIdentity))},
 		{"send, ms of processor time", command(commandTime(20, sendLetter))},
 		{"empty read, ms of processor time", command(commandTime(20, readLetters(0)))},

@@ -12,6 +12,9 @@ import (
 	"slices"
 	"time"
 
+	jsonv2 "github.com/go-json-experiment/json"
+	jsonv1 "github.com/go-json-experiment/json/v1"
+
 	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
@@ -353,7 +356,8 @@ func (j *Journal) unpack(number, record []byte) (e Entry, err error) {
 		return e, errRecord
 	}
 	var stored storedEntry
-	if err := json.Unmarshal(text, &stored); err != nil {
+	// These options accept what encoding/json does, without its pass that only checks the syntax.
+	if err := jsonv2.Unmarshal(text, &stored, jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false)); err != nil {
 		return e, fmt.Errorf("reading a record of the log: %w", err)
 	}
 	e = stored.Entry
