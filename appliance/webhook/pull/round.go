@@ -20,10 +20,11 @@ const fewDeliveries = 4
 // delayed until the poll's last delivery reaches a handler, or time runs out. Under load, each delivery would otherwise
 // need its own requests, and its own commits on both computers.
 type round struct {
-	last   *pending // the round ends when a handler gets it
-	began  time.Time
-	saving time.Duration // how long the commits since the poll have taken
-	ended  chan struct{} // closed at its end
+	last    *pending // the round ends when a handler gets it, or with isQuick when it is answered
+	isQuick bool     // its program answers within minRound, so that the last answer can share the call of the others
+	began   time.Time
+	saving  time.Duration // how long the commits since the poll have taken
+	ended   chan struct{} // closed at its end
 }
 
 // isOn reports whether the round has begun and not ended.
@@ -31,7 +32,7 @@ func (r round) isOn() bool { return r.last != nil }
 
 // left returns how much longer an active round may last.
 func (r round) left() time.Duration {
-	if !r.last.live || r.last.isRunning() {
+	if !r.last.live || (r.last.isRunning() && !r.isQuick) {
 		return 0
 	}
 	return min(minRound+roundCommits*r.saving, maxRound) - time.Since(r.began)
@@ -56,8 +57,15 @@ func (p *Pull) beginRound(deliveries []sealed) {
 	isNear := p.polls.quickest <= minRound+p.round.saving
 	p.round = round{}
 	if n := len(deliveries); n > 0 && n < p.polls.max && isNear && p.usage[deliveries[n-1].Hook].deliveries > fewDeliveries {
-		p.round = round{last: p.pending[deliveries[n-1].ID], began: time.Now(), ended: make(chan struct{})}
+		last := p.pending[deliveries[n-1].ID]
+		p.round = round{last: last, isQuick: last != nil && p.isQuick(last), began: time.Now(), ended: make(chan struct{})}
 	}
+}
+
+// isQuick reports whether the target that answers the sender of a delivery took less than minRound for its last try.
+func (p *Pull) isQuick(d *pending) bool {
+	q := p.queues[queueKey{d.entry.HookHash, d.entry.Targets[0].To}]
+	return q != nil && q.took > 0 && q.took < minRound
 }
 
 // endRound ends the round if it is over.

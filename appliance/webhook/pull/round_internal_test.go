@@ -27,10 +27,12 @@ func TestHowLongAPollWaitsForItsRound(t *testing.T) {
 		batch              int
 		live, running      bool
 		way, saving, stall time.Duration
+		took               time.Duration
 		want               time.Duration
 	}{
 		{name: "few senders", batch: 4, live: true},
 		{name: "all run side by side", batch: 5, live: true, running: true},
+		{name: "a quick program has the last", batch: 5, live: true, running: true, took: ms, want: 2 * ms},
 		{name: "no sender waits", batch: 5},
 		{name: "a full batch", batch: maxBatch, live: true},
 		{name: "a distant relay", batch: 5, live: true, way: 30 * ms, saving: 5 * ms},
@@ -44,6 +46,7 @@ func TestHowLongAPollWaitsForItsRound(t *testing.T) {
 			batch, d := p.addBatch(tt.batch)
 			d.live, d.progress("").running = tt.live, tt.running
 			p.polls.quickest, p.round.saving = tt.way, tt.saving
+			p.queueOf(d, "").took = tt.took
 			p.beginRound(batch)
 			p.round.saving = tt.saving
 			start, r, waited := time.Now(), p.round, make(chan time.Duration)
