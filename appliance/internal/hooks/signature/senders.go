@@ -204,10 +204,10 @@ type errUnknown struct{}
 
 func (errUnknown) Error() string { return "want " + Names() }
 
-// named returns the senders that a hook can name.
-func named() []Sender {
-	return slices.DeleteFunc(slices.Clone(senders()), func(s Sender) bool { return s.Name == "" })
-}
+// named returns the senders that a hook can name. Callers must not change them.
+var named = sync.OnceValue(func() []Sender {
+	return slices.DeleteFunc(newSenders(), func(s Sender) bool { return s.Name == "" })
+})
 
 // Names returns the senders that Of knows, as a list in a sentence.
 func Names() string {

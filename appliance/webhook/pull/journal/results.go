@@ -10,7 +10,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"go.etcd.io/bbolt"
@@ -110,6 +109,9 @@ func (j *Journal) addRecent(saved []result) error {
 	})
 }
 
+// freshTime is how long after its arrival a delivery's entries in the ledger need no renewal. Each costs a scattered write.
+const freshTime = time.Minute
+
 // moveRecent writes the recent results into the log, and renews their entries in the ledger.
 func (j *Journal) moveRecent(t trees) error {
 	for number, r := range j.recent.results {
@@ -119,6 +121,9 @@ func (j *Journal) moveRecent(t trees) error {
 		}
 		if err := t.log.Put(key, r.Record); err != nil {
 			return err
+		}
+		if r.Saved.Sub(parseHead(r.Record).arrived).Abs() < freshTime {
+			continue
 		}
 		e, err := j.unpack(key, r.Record)
 		if err != nil {
@@ -205,8 +210,10 @@ func (f *resultsFile) add(saved []result, sync bool) error {
 	if err != nil {
 		return err
 	}
-	frame := slices.Concat(hashOf(text), binary.BigEndian.AppendUint32(nil, uint32(len(text))), text)
-	frame = append(frame, make([]byte, wholeBlocks(len(frame))-len(frame))...)
+	frame := make([]byte, wholeBlocks(frameHeadSize+len(text)))
+	copy(frame, hashOf(text))
+	binary.BigEndian.PutUint32(frame[sha256.Size:], uint32(len(text)))
+	copy(frame[frameHeadSize:], text)
 	if f.end+int64(len(frame)) > maxResultsBytes {
 		return errResultsFull
 	}
