@@ -5,8 +5,10 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,8 +24,8 @@ type burstServer struct {
 	got   []string
 }
 
-// startBurst returns a program, and a handler that has a connection to it in a burst that never ends. later answers all
-// requests after the first.
+// startBurst returns a program, and a handler that has a connection to it in a burst that never ends. later answers
+// the events.
 func startBurst(t *testing.T, timeout time.Duration, later func(s *burstServer, r *http.Request)) (*burstServer, *HTTP) {
 	t.Helper()
 	s := &burstServer{conns: map[string]bool{}}
@@ -34,10 +36,13 @@ func startBurst(t *testing.T, timeout time.Duration, later func(s *burstServer, 
 		if r.Header.Get(HeaderRepeat) != "" {
 			how += "+repeat"
 		}
-		s.conns[r.RemoteAddr], s.got = true, append(s.got, how)
-		isFirst := len(s.got) == 1
+		s.conns[r.RemoteAddr] = true
+		isEvent := r.Header.Get(HeaderID) != ""
+		if isEvent {
+			s.got = append(s.got, how)
+		}
 		s.mu.Unlock()
-		if !isFirst {
+		if isEvent {
 			later(s, r)
 		}
 	}))
@@ -49,11 +54,16 @@ func startBurst(t *testing.T, timeout time.Duration, later func(s *burstServer, 
 	client := newClient(time.Minute, true)
 	client.Transport.(*http.Transport).IdleConnTimeout = 0
 	h.bursts.clients = map[time.Duration]*http.Client{timeout: client}
-	res, err := client.Get(s.URL)
-	if err != nil {
-		t.Fatal(err)
+	var isKept atomic.Bool
+	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{PutIdleConn: func(err error) { isKept.Store(err == nil) }})
+	for !isKept.Load() { // on a busy machine net/http may close the connection
+		req, _ := http.NewRequestWithContext(ctx, http.MethodGet, s.URL, nil)
+		res, err := client.Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		res.Body.Close()
 	}
-	res.Body.Close()
 	return s, h
 }
 
@@ -61,7 +71,7 @@ func (s *burstServer) want(t *testing.T, want string) {
 	t.Helper()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if got := strings.Join(s.got[1:], " "); got != want {
+	if got := strings.Join(s.got, " "); got != want {
 		t.Errorf("the requests came as %q, want %q", got, want)
 	}
 }
@@ -92,18 +102,18 @@ func TestOnlyAResponseWithAnEndOfItsOwnBeginsABurst(t *testing.T) {
 
 func TestARequestOnABrokenConnectionComesAgainAsARepeat(t *testing.T) {
 	for _, tt := range []struct{ method, body, want string }{
-		{"POST", "x", "reused reused new+repeat new"},
-		{"GET", "x", "reused reused new+repeat new"},
-		{"GET", "", "new new new"},
+		{"POST", "x", "reused new+repeat new"},
+		{"GET", "x", "reused new+repeat new"},
+		{"GET", "", "new new"},
 	} {
 		s, h := startBurst(t, time.Minute, func(s *burstServer, _ *http.Request) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			if len(s.got) == 3 && s.got[2] == "reused" {
+			if len(s.got) == 1 && s.got[0] == "reused" {
 				panic(http.ErrAbortHandler)
 			}
 		})
-		for range 3 {
+		for range 2 {
 			if answer, err := h.Deliver(t.Context(), event(tt.method, tt.body)); err != nil || answer.Status != http.StatusOK {
 				t.Errorf("%s of %q: got %d, %v; want 200", tt.method, tt.body, answer.Status, err)
 			}
