@@ -19,14 +19,12 @@ func hookLogTime(n int) measurement {
 	return eachSide(func(t *testing.T, s side) figure {
 		r := newWebhookRoute(t, s)
 		r.fillLog(t, n)
-		r.home.start(t, r.hook)
-		list := func(flags ...string) string {
-			printed, _ := s.run(t, r.home.holdmail(s.program, append([]string{"hook", "log", "--state", r.state.dir}, flags...)...))
-			return printed
-		}
-		list("--failed") // this waits for the start of pull
+		r.home.start(t)
+		eventually(t, time.Minute, func() (bool, string) {
+			return strings.Contains(r.home.log.String(), "pulling deliveries"), r.home.log.String()
+		})
 		start := time.Now()
-		printed := list()
+		printed, _ := s.run(t, r.home.holdmail(s.program, "hook", "log", "--state", r.state.dir))
 		took := time.Since(start)
 		if got := strings.Count(printed, " /filled "); got != n {
 			t.Fatalf("%s prints %d deliveries, want %d", s.program, got, n)
