@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/footprint"
+	"github.com/holdmail/holdmail/appliance/internal/network/zstdcoding"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
 	"github.com/holdmail/holdmail/appliance/internal/relay/request"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
@@ -48,6 +49,8 @@ func deflated(t testing.TB, text string) string {
 	}
 	return b.String()
 }
+
+func inZstd(text string) string { return string(zstdcoding.Append(nil, []byte(text))) }
 
 // incompressible returns n bytes of text that cannot be compressed much.
 func incompressible(n int) string {
@@ -94,6 +97,15 @@ func TestBody(t *testing.T) {
 		{"deflate one byte over", "deflate", deflated(t, over), "", 413},
 		{"deflate with trailing data", "deflate", deflated(t, "abc") + "tail", "", 400},
 		{"deflate cut short", "deflate", deflated(t, "abc")[:5], "", 400},
+		{"zstd", "zstd", inZstd("abc"), "abc", 0},
+		{"zstd of exactly the limit", "zstd", inZstd(exact), exact, 0},
+		{"zstd of noise", "zstd", inZstd(noise), noise, 0},
+		{"zstd one byte over", "zstd", inZstd(over), "", 413},
+		{"zstd bomb", "zstd", inZstd(strings.Repeat("a", 1<<24)), "", 413},
+		{"zstd bomb without a size", "zstd", "\x28\xb5\x2f\xfd\x00\x58" + strings.Repeat("\x02\x00\x10a", 1000) + "\x01\x00\x00", "", 413},
+		{"zstd cut short", "zstd", inZstd(noise)[:50], "", 400},
+		{"zstd with trailing data", "zstd", inZstd("abc") + "tail", "", 400},
+		{"JSON that is labelled as zstd", "zstd", `{"a":1}`, "", 400},
 		{"another encoding", "br", "abc", "", 415},
 		{"two encodings", "gzip, gzip", gzipped(t, gzipped(t, "abc")), "", 415},
 		{"byte order mark", "", "\uFEFF{}", "{}", 0},

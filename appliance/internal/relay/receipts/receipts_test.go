@@ -207,3 +207,13 @@ func TestADamagedRowEndsOnlyEarlierReceipts(t *testing.T) {
 		})
 	}
 }
+
+func TestEachOfSeveralReceiptsMustHold(t *testing.T) {
+	f := newFile(t)
+	old := f.receipt()
+	f.want(old+", "+f.receipt(), nil, "ann")
+	f.discard("ann")
+	f.want(f.receipt()+","+f.receipt(), nil, "ann")
+	f.want(f.receipt()+","+old, ErrLost, "ann")
+	f.want(old+","+f.receipt(), ErrLost, "ann")
+}

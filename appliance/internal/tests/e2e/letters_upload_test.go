@@ -28,6 +28,18 @@ func wantOutbox(t testing.TB, mail string, want int) {
 	}
 }
 
+// breakAfterFirstPart lets one post pass, and answers the later ones as a proxy does whose relay is off.
+func (s *formSite) breakAfterFirstPart() {
+	var posts atomic.Int32
+	s.always.Store(new(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost && posts.Add(1) > 1 {
+			w.WriteHeader(http.StatusBadGateway)
+			return
+		}
+		s.passOn(w, r)
+	})))
+}
+
 func TestAnUploadOutlastsAKillOfEitherSide(t *testing.T) {
 	t.Parallel()
 	for _, engine := range []string{"file", "Redis"} {
@@ -79,10 +91,11 @@ func TestOnlyARemoveThatMayTakeAPartMakesAnUploadBeginAgain(t *testing.T) {
 	s, video := newFormSite(t, roomOfTheGuide()...), noiseOf(4_000_000)
 	ben := newPenPal(t).at(t, s.url)
 	shown := func() []string { return strings.Split(strings.TrimSpace(s.ann.must(t, "mailbox", "show")), "\n") }
-	for which, want := range map[string]int{"text": 9, "--older-than=1h": 10, "part": 11, "--older-than=0.001s": 9, "--all": 9} {
+	for which, want := range map[string]int{"text": 9, "--older-than=1h": 10, "part": 10, "--older-than=0.001s": 9, "--all": 9} {
 		ben.must(t, "send", string(s.ann.DID), "a text")
-		s.after(3, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) })
+		s.breakAfterFirstPart()
 		ben.fails(t, 75, "waits in the outbox", "send", string(s.ann.DID), "the video", "--attach", savedAs(t, "video.mp4", video), "--retry", "0")
+		s.always.Store(nil)
 		argument := which
 		if line := slices.Index([]string{"text", "part"}, which); line >= 0 {
 			argument = strings.Fields(shown()[line])[0]
@@ -183,10 +196,10 @@ func TestAnUploadThatTheDiskCannotHoldSendsAndLeavesNothing(t *testing.T) {
 		s.passOn(w, r)
 	})))
 	partsPages := 0
-	for pages := 1295; partsPages == 0; pages++ { // from too few for the parts, until only the letter lacks room
+	for pages := 970; partsPages == 0; pages++ { // from too few for the parts, until only the letter lacks room
 		makeRoom := fillExcept(t, disk, pages)
 		_, said, code := outcomeOf(t, ben.command(args...))
-		if code != 1 || !strings.Contains(said, "nothing was sent, because the encrypted files need 5.4 MB") {
+		if code != 1 || !strings.Contains(said, "nothing was sent, because the encrypted files need 4.0 MB") {
 			t.Fatalf("with %d free pages, send exits with %d: %s", pages, code, said)
 		}
 		if !strings.Contains(said, ".parts") {
@@ -224,12 +237,14 @@ func TestSendPassesAnNginxThatTakesOneMebibyte(t *testing.T) {
 	send := func(file []byte) []string {
 		return []string{"send", string(ann.DID), "signed", "--private", "--attach", savedAs(t, "form.pdf", file)}
 	}
-	for _, size := range []int{2_500_000, 3_450_000} { // the first fits one envelope, and the second is at the limit
+	ben.fails(t, 1, "it has 3.5 MB, and the limit is 3.4 MB", send(noiseOf(3_470_000))...)
+	// The first fits one envelope. After its read the parts are raw, and the second is at their limit.
+	for _, size := range []int{2_500_000, 4_590_000} {
 		file := noiseOf(size)
 		ben.must(t, send(file)...)
 		ann.readsFiles(t, "signed", file)
 	}
-	ben.fails(t, 1, "it has 3.5 MB, and the limit is 3.4 MB", send(noiseOf(3_470_000))...)
+	ben.fails(t, 1, "it has 4.6 MB, and the limit is 4.5 MB", send(noiseOf(4_600_000))...)
 }
 
 // The sender has a public address, so the relay's rate limit applies.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
+	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
@@ -105,6 +106,13 @@ func (u *Upload) isValid() bool {
 		}
 	}
 	return len(u.Parts) > 0 && u.Start >= 0 && !slices.ContainsFunc(u.Parts, func(p Part) bool { return p.Size <= 0 || p.Size > maxFile })
+}
+
+// HasRoomFor reports whether the disk is likely to take parts of so many bytes, with their headers and their letter.
+func (s *Slot) HasRoomFor(bytes int64) bool {
+	const rest = 8 << 20
+	free, isLimited, _ := boltfile.FreeAt(string(s.box)) // a disk that does not tell is tried
+	return !isLimited || free > bytes+rest
 }
 
 // SaveParts writes the parts of an upload from u.Start on, and holds one in memory at a time. It adds each to u.Parts once

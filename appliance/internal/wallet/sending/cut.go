@@ -27,6 +27,14 @@ func (p *parcel) packInParts(ctx context.Context) (*outbox.Upload, []byte, error
 
 func (p *parcel) takesRawParts() bool { return p.taker != nil && p.taker.offer.RawParts }
 
+// partsBytes returns a size that the parts and their letter exceed.
+func (p *parcel) partsBytes() int64 {
+	if p.takesRawParts() {
+		return p.draft.Bytes() * 4 / 3
+	}
+	return p.draft.leastEnvelope()
+}
+
 // cut encrypts the files of the draft, and saves them as the parts of u.
 func (p *parcel) cut(ctx context.Context, u *outbox.Upload, partsKey didcrypt.ContentKey) error {
 	if p.slot == nil {
@@ -34,7 +42,7 @@ func (p *parcel) cut(ctx context.Context, u *outbox.Upload, partsKey didcrypt.Co
 	}
 	task := p.Notify.Begin("encrypting", p.draft.Bytes())
 	defer task.End()
-	if p.isFirst && p.taker != nil {
+	if p.isFirst && p.taker != nil && p.slot.HasRoomFor(p.partsBytes()) {
 		p.headStart.begin(ctx, &p.taker.flight, p.slot)
 	}
 	var done int64
@@ -71,9 +79,5 @@ func (p *parcel) unsaved(why error) error {
 	if !durable.IsFull(why) {
 		return fmt.Errorf("nothing was sent, because large files go through the outbox: %w", why)
 	}
-	need := p.draft.leastEnvelope()
-	if p.takesRawParts() {
-		need = p.draft.Bytes() * 4 / 3
-	}
-	return fmt.Errorf("nothing was sent, because the encrypted files need %s in the outbox: %w", roundedUp(need), why)
+	return fmt.Errorf("nothing was sent, because the encrypted files need %s in the outbox: %w", roundedUp(p.partsBytes()), why)
 }

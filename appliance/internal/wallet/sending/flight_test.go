@@ -64,7 +64,10 @@ func TestARefusalStopsTheOtherPosts(t *testing.T) {
 		return answer{}
 	})
 	u.read(t)
-	u.wantListed(t, "waiting", "8 kB of 20 kB uploaded; the recipient's relay at "+u.url+" has no room")
+	u.wantListed(t, "waiting", "has no room")
+	if has := u.retrier().entries()[0].Upload.Progress[u.url]; has.Parts != 8 {
+		t.Errorf("%d parts count as confirmed, want the 8 before the refusal", has.Parts)
+	}
 }
 
 func TestEachReceiptIsShownByALaterPost(t *testing.T) {

@@ -91,7 +91,8 @@ func ended(l outbox.Letter, state outbox.State, reason string, now time.Time) ou
 func givenUp(l outbox.Letter, reason string, now time.Time) outbox.Letter {
 	l.State, l.Since, l.Reason, l.NextTry = outbox.GivenUp, now, reason, time.Time{}
 	if l.Upload != nil {
-		l.Upload = &outbox.Upload{Bytes: l.Upload.Bytes, Parts: l.Upload.Parts}
+		unconfirmed := *l.Upload
+		l.Upload, unconfirmed.Progress = &unconfirmed, nil
 	}
 	return l
 }

@@ -153,6 +153,9 @@ func (p *parcel) sealKey(key didcrypt.ContentKey) []byte {
 
 // unsealKey is the reverse of sealKey.
 func (p *parcel) unsealKey(sealed []byte) (didcrypt.ContentKey, error) {
+	if p.Identity == nil {
+		return nil, errNoSender
+	}
 	d, err := p.unseal(sealed)
 	if err != nil {
 		return nil, err

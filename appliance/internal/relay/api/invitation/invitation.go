@@ -45,7 +45,7 @@ type Form struct {
 	Room        int64  // for the unread mail of one sender in one mailbox, in bytes
 	// Lifetime returns how long the relay keeps the mail of an owner.
 	Lifetime func(owner did.ID) time.Duration
-	// TakesRawParts reports whether the last fetch of an owner has said that its reader takes raw parts.
+	// TakesRawParts, if not nil, reports whether the last fetch of an owner has said that its reader takes raw parts.
 	TakesRawParts func(ctx context.Context, owner did.ID) bool
 	// Policies yields what an owner has set for itself and for its personas.
 	Policies func(ctx context.Context, owner did.ID) iter.Seq2[storage.PolicyRecord, error]
@@ -83,7 +83,7 @@ func (f Form) Serve(w http.ResponseWriter, r *http.Request) error {
 	return serveForm(w, r, offer{
 		To: party.ID, KeyID: key.ID, Key: key.Key.Bytes(), Endpoints: endpoints,
 		UploadLimit: f.UploadLimit, Room: f.roomFor(r.Context(), owner), Lifetime: f.Lifetime(owner).Seconds(),
-		RawParts: f.TakesRawParts(r.Context(), owner), Encodings: []string{zstdcoding.Name, "gzip"},
+		RawParts: f.TakesRawParts != nil && f.TakesRawParts(r.Context(), owner), Encodings: []string{zstdcoding.Name, "gzip"},
 	})
 }
 
