@@ -7,14 +7,17 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/internal/network/zstdcoding"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
+	"github.com/holdmail/holdmail/appliance/internal/tests/proxytest"
 	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
 
@@ -57,6 +60,16 @@ func TestTheOfferAnnouncesWhatTheLastFetchHasSaid(t *testing.T) {
 	}
 }
 
+type countedResponse struct {
+	http.ResponseWriter
+	bytes *atomic.Int64
+}
+
+func (c countedResponse) Write(b []byte) (int, error) {
+	c.bytes.Add(int64(len(b)))
+	return c.ResponseWriter.Write(b)
+}
+
 func TestAFileCostsItsOwnBytesOnTheWire(t *testing.T) {
 	t.Parallel()
 	for name, proxy := range map[string]func(port, dir, relay string) (*exec.Cmd, string){
@@ -74,13 +87,18 @@ func TestAFileCostsItsOwnBytesOnTheWire(t *testing.T) {
 				t.Fatal(err)
 			}
 			frontOf(t, command, port)
-			line := LINE
+			var sent, received atomic.Int64
+			line := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+				sent.Add(req.ContentLength)
+				proxytest.To("http://127.0.0.1:"+port).ServeHTTP(countedResponse{w, &received}, req)
+			}))
+			defer line.Close()
 			ann, ben := newPenPal(t).at(t, line.URL), newPenPal(t).at(t, r.URL)
 			ann.reads(t, "")
 			ben.must(t, "send", string(ann.DID), "the video", "--attach", savedAs(t, "video.mp4", video))
 			letters := ann.reads(t, "the video", "--max-answer", "3mb") // so that it takes several answers
 			wantContent(t, letters[0].Attachments[0].Path, video)
-			if up, down := COUNTS; max(up, down) > 1.02*8e6 {
+			if up, down := sent.Load(), received.Load(); max(up, down) > 1.02*8e6 {
 				t.Errorf("8 MB take %d bytes up and %d down, want at most 2%% more", up, down)
 			}
 		})
@@ -100,7 +118,7 @@ func TestOnlyAClientThatAsksForZstdAloneGetsIt(t *testing.T) {
 		req, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, r.URL+"/api/v1/messages/fetch", bytes.NewReader(w.proof(challenge(t, r))))
 		req.Header.Set("Accept-Encoding", accepted)
 		got := r.roundTrip(t, req)
-		text, coding := []byte(got.Body), got.Header.Get("Content-Encoding")
+		text, coding := got.Body, got.Header.Get("Content-Encoding")
 		if coding == "zstd" {
 			text, _ = io.ReadAll(zstdcoding.NewReader(bytes.NewReader(text)))
 		}

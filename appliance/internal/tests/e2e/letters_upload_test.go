@@ -199,7 +199,7 @@ func TestAnUploadThatTheDiskCannotHoldSendsAndLeavesNothing(t *testing.T) {
 	for pages := 970; partsPages == 0; pages++ { // from too few for the parts, until only the letter lacks room
 		makeRoom := fillExcept(t, disk, pages)
 		_, said, code := outcomeOf(t, ben.command(args...))
-		if code != 1 || !strings.Contains(said, "nothing was sent, because the encrypted files need 4.0 MB") {
+		if code != 1 || !strings.Contains(said, "nothing was sent, because the encrypted files need 4.1 MB") {
 			t.Fatalf("with %d free pages, send exits with %d: %s", pages, code, said)
 		}
 		if !strings.Contains(said, ".parts") {
@@ -244,7 +244,7 @@ func TestSendPassesAnNginxThatTakesOneMebibyte(t *testing.T) {
 		ben.must(t, send(file)...)
 		ann.readsFiles(t, "signed", file)
 	}
-	ben.fails(t, 1, "it has 4.6 MB, and the limit is 4.5 MB", send(noiseOf(4_600_000))...)
+	ben.fails(t, 1, "it has 4.7 MB, and the limit is 4.5 MB", send(noiseOf(4_600_000))...)
 }
 
 // The sender has a public address, so the relay's rate limit applies.

@@ -16,6 +16,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/network/zstdcoding"
 )
 
 const floodWave = time.Second

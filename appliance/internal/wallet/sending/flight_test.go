@@ -93,17 +93,17 @@ func TestTheFirstPartsGoWhileTheOthersAreEncrypted(t *testing.T) {
 	const size = MaxWholeBytes + 1
 	u, posted := newUploadingAtOnce(t, 1), make(chan struct{})
 	u.Again = true // the file is read only once
-	post := sync.OnceFunc(func() { close(posted) })
+	var posts atomic.Int32
 	u.answerWith(func(q request) answer {
-		if q.kind == 'p' {
-			post()
+		if q.kind == 'p' && posts.Add(1) == 3 {
+			close(posted)
 		}
 		return answer{}
 	})
 	var d, want Draft
 	want.Attach("a", make([]byte, size))
 	d.AttachReader("a", size, func() (io.ReadCloser, error) {
-		return io.NopCloser(io.LimitReader(io.MultiReader(bytes.NewReader(make([]byte, partBytes)), waitingReader{posted}), size)), nil
+		return io.NopCloser(io.LimitReader(io.MultiReader(bytes.NewReader(make([]byte, 3*partBytes)), waitingReader{posted}), size)), nil
 	})
 	wallettest.WantError(t, u.send(t, d), "")
 	u.want(t, "g"+strings.Repeat("p", 33)+"l", want)

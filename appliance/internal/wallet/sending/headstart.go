@@ -2,9 +2,15 @@ package sending
 
 import (
 	"context"
+	"math"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 )
+
+// quickCut is how long only the first part goes ahead. A kill before the letter is saved leaves the posted parts without a
+// message, which is worth the risk only if their encryption takes long.
+const quickCut = 2 * time.Second
 
 // headStart posts the first parts of an upload while the others are made and saved. It pauses at the first failure, which
 // the upload finds in the flight. The zero value has not begun, and its methods then do nothing.
@@ -20,14 +26,19 @@ func (h *headStart) begin(ctx context.Context, f *flight, slot *outbox.Slot) {
 	go func() {
 		defer close(ended)
 		var u outbox.Upload
+		allowed, late := 1, time.After(quickCut)
 		for isOpen := true; isOpen; {
-			f.fill(ctx, slot, u)
+			ahead := u
+			ahead.Parts = u.Parts[:min(len(u.Parts), allowed)]
+			f.fill(ctx, slot, ahead)
 			first := f.firstEnded()
 			if first != nil && f.posts[0].hasFailed() {
 				first = nil
 			}
 			select {
 			case u, isOpen = <-made:
+			case <-late:
+				allowed = math.MaxInt
 			case <-first:
 				if f.posts[0].err == nil {
 					f.takeFirst()
