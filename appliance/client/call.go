@@ -31,6 +31,7 @@ type request struct {
 	mediaType    string        // the body's media type
 	body         io.Reader     // may be nil
 	size         int64         // the body's length in bytes; -1 if unknown
+	isList       bool          // the answer lists messages, and may be compressed
 	isMail       bool          // the body has an envelope
 	again        []byte        // the body once more, for a redirect that keeps it; may be nil
 	maxAnswer    int64         // size limit of the answer, in bytes
@@ -47,7 +48,7 @@ func (c *Client) open(ctx context.Context, r request) (*answer, error) {
 		return nil, err
 	}
 	a := &answer{ctx: ctx, header: res.Header, body: res.Body, text: timedBody{res.Body, timer}, timer: timer, max: r.maxAnswer, left: r.maxAnswer}
-	if r.header.Get("Accept-Encoding") != "" && res.Header.Get("Content-Encoding") == zstdcoding.Name {
+	if r.isList && res.Header.Get("Content-Encoding") == zstdcoding.Name {
 		// Frames may be empty, so the bytes on the wire need a limit too. A frame may reach beyond the limit of the text.
 		a.text = zstdcoding.NewReader(io.LimitReader(a.text, min(r.maxAnswer, math.MaxInt64/4)*2+1<<20))
 	}
@@ -57,9 +58,6 @@ func (c *Client) open(ctx context.Context, r request) (*answer, error) {
 	}
 	return a, nil
 }
-
-// acceptZstd returns the header that asks a relay to compress a list of messages.
-func acceptZstd() http.Header { return http.Header{"Accept-Encoding": {zstdcoding.Name}} }
 
 // send does not ask for a 100 Continue, because Archon's gateway answers that with a 502.
 func (c *Client) send(ctx context.Context, r request, timer *idle.Timer) (*http.Response, error) {
@@ -80,6 +78,9 @@ func (c *Client) send(ctx context.Context, r request, timer *idle.Timer) (*http.
 		return nil, err
 	}
 	maps.Copy(req.Header, r.header)
+	if r.isList {
+		req.Header.Set("Accept-Encoding", zstdcoding.Name)
+	}
 	if c.selftest {
 		req.Header.Set("Holdmail-Selftest", "1")
 	}

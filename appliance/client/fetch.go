@@ -62,7 +62,7 @@ func (c *Client) Receive(ctx context.Context, p Proof, wait time.Duration, save 
 	if err != nil {
 		return err
 	}
-	r.wait, r.maxAnswer, r.header = wait, c.MaxAnswer, acceptZstd()
+	r.wait, r.maxAnswer, r.isList = wait, c.MaxAnswer, true
 	answer, err := c.open(ctx, r)
 	if err != nil {
 		return err
@@ -104,7 +104,7 @@ func (c *Client) markReadWith(ctx context.Context, p Proof, after string) error 
 	if err != nil {
 		return err
 	}
-	r.maxAnswer, r.header = c.MaxAnswer, acceptZstd()
+	r.maxAnswer, r.isList = c.MaxAnswer, true
 	answer, err := c.open(ctx, r)
 	if err != nil {
 		return err

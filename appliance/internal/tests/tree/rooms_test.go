@@ -58,7 +58,7 @@ var relayLayers = []string{
 	"dispatch",
 	"deliver losses",
 	"listen mailbox",
-	"request auth owners subscription hookqueue receipts",
+	"request auth owners subscription hookqueue receipts readers",
 	"traffic",
 }
 

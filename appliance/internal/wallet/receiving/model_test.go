@@ -176,7 +176,11 @@ func (h *history) write() {
 	for i, count := range rapid.SliceOfN(rapid.IntRange(1, 2), 1, 2).Draw(h.t, "parts") {
 		name := fmt.Sprint(text, "-file", i)
 		f := &modelFile{content: strings.Repeat(name, count)}
-		parts, attachment := wallettest.InParts(h.outer, h.reader.DID(), "same.txt", []byte(f.content), len(name))
+		inParts := wallettest.InParts
+		if rapid.Bool().Draw(h.t, "raw") {
+			inParts = wallettest.InRawParts
+		}
+		parts, attachment := inParts(h.outer, h.reader.DID(), "same.txt", []byte(f.content), len(name))
 		for j, part := range parts {
 			f.parts = append(f.parts, add(fmt.Sprint(name, "-part", j), part))
 		}

@@ -133,7 +133,7 @@ func TestLeftPartsCountAsRead(t *testing.T) {
 	}
 }
 
-func TestPartsThatAWaitingFetchLeavesCountAsRead(t *testing.T) {
+func TestPartsThatAWaitingFetchLeavesCountAsReadOnceNoMoreCome(t *testing.T) {
 	r, relay := readerAtRelay(t, 100)
 	parts, _ := r.upload()
 	relay.deposit(parts[0])
@@ -141,9 +141,11 @@ func TestPartsThatAWaitingFetchLeavesCountAsRead(t *testing.T) {
 	defer c.senders.close()
 	caller, err := c.connect(t.Context(), relay.url)
 	must(t, err)
-	must(t, c.fetch(t.Context(), caller, c.inbox.Store(), followWait))
-	if got := relay.state(); got.readUpTo != got.mail[0].ID {
-		t.Errorf("the mail is read up to %q, want %q", got.readUpTo, got.mail[0].ID)
+	for _, want := range []string{"", relay.state().mail[0].ID} {
+		must(t, c.fetch(t.Context(), caller, c.inbox.Store(), time.Second))
+		if got := relay.state().readUpTo; got != want {
+			t.Errorf("the mail is read up to %q, want %q", got, want)
+		}
 	}
 }
 

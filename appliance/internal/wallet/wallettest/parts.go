@@ -30,6 +30,20 @@ func InParts(t testing.TB, to did.ID, name string, content []byte, size int) (pa
 	return parts, file
 }
 
+// InRawParts is like InParts for parts whose plaintext is the piece itself.
+func InRawParts(t testing.TB, to did.ID, name string, content []byte, size int) (parts []string, file didcrypt.Attachment) {
+	t.Helper()
+	party, err := to.Party()
+	WantError(t, err, "")
+	file.Filename = name
+	for piece := range slices.Chunk(content, size) {
+		part, err := didcrypt.SealRawPart(piece, didcrypt.NewPartsKey(), party)
+		WantError(t, err, "")
+		parts, file.Links = append(parts, string(part)), append(file.Links, PartLink(string(part), len(piece)))
+	}
+	return parts, file
+}
+
 // PartLink returns the link to an envelope whose attachment has a size.
 func PartLink(envelope string, size int) string {
 	digest := sha256.Sum256([]byte(envelope))
