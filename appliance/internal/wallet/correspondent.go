@@ -17,7 +17,7 @@ import (
 )
 
 // CollectFrugally sets the garbage collector for send and read, where each layer of encoding leaves a copy of a message.
-func CollectFrugally(ctx context.Context) { heappace.Pace{Percent: 25, ExtraBytes: 10 << 20}.Keep(ctx) }
+func CollectFrugally(ctx context.Context) { heappace.Pace{Percent: 25, ExtraBytes: 6 << 20}.Keep(ctx) }
 
 // MailFlags find an identity and its mail.
 type MailFlags struct {

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"iter"
@@ -50,6 +51,16 @@ type Upload struct {
 type Part struct {
 	Digest []byte `json:"sha256"`
 	Size   int64  `json:"size"`
+	// Checksum shows damage faster than Digest, above all on a board without instructions for SHA-256. It is 0 if it is unknown.
+	Checksum uint32 `json:"crc32,omitzero"`
+}
+
+func (p Part) matches(envelope []byte) bool {
+	if p.Checksum != 0 {
+		return crc32.ChecksumIEEE(envelope) == p.Checksum
+	}
+	sum := sha256.Sum256(envelope)
+	return bytes.Equal(sum[:], p.Digest)
 }
 
 // Progress has an entry for each endpoint that has confirmed parts.
@@ -148,7 +159,7 @@ func (s *Slot) SaveParts(u *Upload, envelopes iter.Seq2[[]byte, error]) (err err
 			return err
 		}
 		sum := sha256.Sum256(envelope)
-		u.Parts = append(u.Parts, Part{sum[:], int64(len(envelope))})
+		u.Parts = append(u.Parts, Part{sum[:], int64(len(envelope)), crc32.ChecksumIEEE(envelope)})
 	}
 	return f.Sync()
 }
@@ -165,7 +176,7 @@ func (s *Slot) Part(u *Upload, i int) ([]byte, error) {
 	if _, err := f.ReadAt(envelope, u.Start+u.offset(i)); err != nil && err != io.EOF {
 		return nil, fmt.Errorf("its files cannot be read in the outbox: %w", err)
 	}
-	if sum := sha256.Sum256(envelope); !bytes.Equal(sum[:], u.Parts[i].Digest) {
+	if !u.Parts[i].matches(envelope) {
 		return nil, ErrDamagedPart
 	}
 	return envelope, nil

@@ -125,9 +125,7 @@ func (r Reading) Show(ctx context.Context, screen Screen) error {
 // newCollector returns the collector of a read. The caller must close its senders.
 func (r Reading) newCollector(ctx context.Context, owner *identity.Identity, folder inbox.Inbox) collector {
 	a := newAccount(r.FetchFlags, owner, folder)
-	if r.Follow {
-		a.known = newKnownFiles()
-	}
+	a.known = newKnownFiles()
 	c := newCollector(ctx, a)
 	c.silences = r.Silences
 	return c

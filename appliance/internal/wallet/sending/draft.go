@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"iter"
 	"net/http"
@@ -77,7 +78,8 @@ type file struct {
 
 	// These are set once the file has been read.
 	mediaType string
-	sum       []byte
+	sum       []byte // SHA-256
+	checksum  []byte // CRC-32, with which a second reading shows a change faster
 }
 
 // Attach adds a file, with the media type that its bytes have.
@@ -198,7 +200,7 @@ func (f *file) readPieces(ctx context.Context, yield func([]byte) bool) (err err
 	}
 	defer r.Close()
 	f.mediaType = mediaTypeOf(nil)
-	h, buffer := sha256.New(), make([]byte, min(f.size, partBytes))
+	hash, check, buffer := sha256.New(), crc32.NewIEEE(), make([]byte, min(f.size, partBytes))
 	for left := f.size; left > 0; left -= partBytes {
 		piece := buffer[:min(left, partBytes)]
 		if _, err := io.ReadFull(r, piece); err == io.EOF || err == io.ErrUnexpectedEOF {
@@ -209,17 +211,21 @@ func (f *file) readPieces(ctx context.Context, yield func([]byte) bool) (err err
 		if left == f.size {
 			f.mediaType = mediaTypeOf(piece)
 		}
-		h.Write(piece)
+		if check.Write(piece); f.sum == nil {
+			hash.Write(piece)
+		}
 		if !yield(piece) {
 			return nil
 		}
 	}
 	more, err := io.Copy(io.Discard, io.LimitReader(r, 1))
-	isRewritten := f.sum != nil && !bytes.Equal(f.sum, h.Sum(nil))
+	isRewritten := f.checksum != nil && !bytes.Equal(f.checksum, check.Sum(nil))
 	if more > 0 || isRewritten {
 		return errChanged
 	}
-	f.sum = h.Sum(nil)
+	if f.checksum = check.Sum(nil); f.sum == nil {
+		f.sum = hash.Sum(nil)
+	}
 	return err
 }
 

@@ -56,7 +56,7 @@ func (f *file) removePositions() (geotag.Report, error) {
 		report, err := geotag.Scan(bytes.NewReader(f.content), f.size, f.name)
 		report.Apply(f.content, 0)
 		sum := sha256.Sum256(f.content)
-		f.sum = sum[:]
+		f.sum, f.checksum = sum[:], nil
 		return report, err
 	}
 	original := *f

@@ -33,12 +33,13 @@ func InParts(t testing.TB, to did.ID, name string, content []byte, size int) (pa
 // InRawParts is like InParts for parts whose plaintext is the piece itself.
 func InRawParts(t testing.TB, to did.ID, name string, content []byte, size int) (parts []string, file didcrypt.Attachment) {
 	t.Helper()
-	party, err := to.Party()
-	WantError(t, err, "")
+	party, _ := to.Party() // without it, SealRawPart fails
 	file.Filename = name
 	for piece := range slices.Chunk(content, size) {
 		part, err := didcrypt.SealRawPart(piece, didcrypt.NewPartsKey(), party)
-		WantError(t, err, "")
+		if err != nil {
+			t.Fatal(err)
+		}
 		parts, file.Links = append(parts, string(part)), append(file.Links, PartLink(string(part), len(piece)))
 	}
 	return parts, file
