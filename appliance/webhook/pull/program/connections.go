@@ -111,6 +111,9 @@ func (h *HTTP) send(ctx context.Context, d pull.Delivery, to *url.URL) (webhook.
 		req = shared(req, &reused)
 	}
 	answer, err := h.call(client, req, d.Hook, "answer", func(res *http.Response) (webhook.Response, error) {
+		if reused.Load() && isMisread(res) {
+			return webhook.Response{}, errMisread
+		}
 		reused.Store(false)
 		h.bursts.begin(timeout, res)
 		return readAnswer(res)
@@ -119,6 +122,19 @@ func (h *HTTP) send(ctx context.Context, d pull.Delivery, to *url.URL) (webhook.
 		return answer, err
 	}
 	return h.findCause(ctx, d, to, err)
+}
+
+var errMisread = errors.New("the program could not read the request")
+
+// isMisread reports whether a server may have failed to parse a request. Some take a body that their program has not read
+// for the start of the next request on that connection.
+func isMisread(res *http.Response) bool {
+	switch res.StatusCode {
+	case http.StatusBadRequest, http.StatusMethodNotAllowed, http.StatusRequestURITooLong,
+		http.StatusRequestHeaderFieldsTooLarge, http.StatusNotImplemented, http.StatusHTTPVersionNotSupported:
+		return res.Close
+	}
+	return false
 }
 
 // shared returns a request for a connection that stays open. It notes whether that connection is reused.
@@ -133,9 +149,9 @@ func shared(req *http.Request, reused *atomic.Bool) *http.Request {
 	return req
 }
 
-// findCause follows up a request that got no response on a reused connection. The program may have closed that connection,
-// stopped, or failed at the request, and only a new connection tells which. Unless the time is over, the request goes there
-// as a repeat.
+// findCause follows up a request that got no response on a reused connection, or was misread there. The program may have closed
+// that connection, stopped, or failed at the request, and only a new connection tells which. Unless the time is over, the request
+// goes there as a repeat.
 func (h *HTTP) findCause(ctx context.Context, d pull.Delivery, to *url.URL, err error) (webhook.Response, error) {
 	if _, isLate := errors.AsType[late](err); isLate {
 		conn, errDial := dialerFor(h.timeoutOf(d.Hook)).DialContext(ctx, "tcp", address(to))

@@ -47,7 +47,13 @@ func startBurst(t *testing.T, timeout time.Duration, later func(s *burstServer, 
 		}
 	}))
 	t.Cleanup(s.Close)
-	h, err := NewHTTP(s.URL, timeout)
+	return s, inBurst(t, s.URL, timeout)
+}
+
+// inBurst returns a handler that has a connection to a program in a burst that never ends.
+func inBurst(t *testing.T, url string, timeout time.Duration) *HTTP {
+	t.Helper()
+	h, err := NewHTTP(url, timeout)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,14 +63,14 @@ func startBurst(t *testing.T, timeout time.Duration, later func(s *burstServer, 
 	var isKept atomic.Bool
 	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{PutIdleConn: func(err error) { isKept.Store(err == nil) }})
 	for !isKept.Load() { // on a busy machine net/http may close the connection
-		req, _ := http.NewRequestWithContext(ctx, http.MethodGet, s.URL, nil)
+		req, _ := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 		res, err := client.Do(req)
 		if err != nil {
 			t.Fatal(err)
 		}
 		res.Body.Close()
 	}
-	return s, h
+	return h
 }
 
 func (s *burstServer) want(t *testing.T, want string) {
@@ -150,5 +156,32 @@ func TestWhatBecomesOfATryWithoutAResponseOnAReusedConnection(t *testing.T) {
 			}
 			s.want(t, tt.want)
 		})
+	}
+}
+
+func TestOnlyARequestThatAReusedConnectionMayHaveGarbledComesAgain(t *testing.T) {
+	for _, tt := range []struct {
+		status int // on the reused connection
+		closes bool
+		want   int
+	}{
+		{http.StatusBadRequest, true, http.StatusOK},
+		{http.StatusNotImplemented, true, http.StatusOK},
+		{http.StatusBadRequest, false, http.StatusBadRequest},
+		{http.StatusInternalServerError, true, http.StatusInternalServerError},
+	} {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Header.Get(HeaderID) == "" || r.Header.Get(HeaderRepeat) != "" {
+				return
+			}
+			if tt.closes {
+				w.Header().Set("Connection", "close")
+			}
+			w.WriteHeader(tt.status)
+		}))
+		t.Cleanup(s.Close)
+		if answer, err := inBurst(t, s.URL, time.Minute).Deliver(t.Context(), event("POST", "x")); err != nil || answer.Status != tt.want {
+			t.Errorf("after %d, closed: %v: got %d, %v; want %d", tt.status, tt.closes, answer.Status, err, tt.want)
+		}
 	}
 }
