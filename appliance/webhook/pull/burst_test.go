@@ -44,17 +44,46 @@ func TestAnOrderlyStopMarksNothing(t *testing.T) {
 	}
 }
 
-func TestAfterACrashWhatTheRelayHasHandedOutBeforeIsMarked(t *testing.T) {
-	h := newSite(t, "")
+// crash leaves the journal as a process does that is killed.
+func (h *home) crash() {
+	h.Helper()
 	j, err := journal.Open(h.journal, h.key, h.limits)
 	if err != nil {
-		t.Fatal(err)
+		h.Fatal(err)
 	}
 	crashed, err := os.ReadFile(h.journal)
 	if err := errors.Join(err, j.Close(), os.WriteFile(h.journal, crashed, 0o600)); err != nil {
-		t.Fatal(err)
+		h.Fatal(err)
 	}
-	if j, err = journal.Open(h.journal, h.key, h.limits); err != nil || j.Close() != nil { // as hook log does
+}
+
+func TestAfterACrashWhatIsLeftAtTheRelayIsMarkedLater(t *testing.T) {
+	h := newSite(t, "")
+	h.crash()
+	d := h.seal("v1", h.now, gitHubEvent("v1", "push", "v1"))
+	d.Attempt = 2
+	h.relay.add(d)
+	hooks := h.hooks
+	h.hooks = nil
+	h.mustPullOnce()
+	h.expect("", "")
+	h.hooks = hooks
+	h.mustPullOnce()
+	if got := h.handler.repeats(); !slices.Equal(got, []string{"v1"}) {
+		t.Errorf("%q are marked, want v1", got)
+	}
+}
+
+func TestADeliveryStaysDueIfItIsReplayed(t *testing.T) {
+	if running := (journal.Target{State: journal.Waiting, Due: true}); !running.Again().Due {
+		t.Error("the delivery is no longer due, so a crash would not mark it")
+	}
+}
+
+func TestAfterACrashWhatTheRelayHasHandedOutBeforeIsMarked(t *testing.T) {
+	h := newSite(t, "")
+	h.crash()
+	if j, err := journal.Open(h.journal, h.key, h.limits); err != nil || j.Close() != nil { // as hook log does
 		t.Fatal(err)
 	}
 	for run, want := range [][]string{{"again0", "restarted0"}, nil} {
@@ -100,4 +129,12 @@ func TestAPollAsksForNoMoreThanTheRelayTakes(t *testing.T) {
 			t.Errorf("with %q in the status, pull asks for %d deliveries, want %d", announced, got, want)
 		}
 	}
+}
+
+func TestAPollThatReachesAnOlderRelayThanTheStatusAsksForLess(t *testing.T) {
+	h := newSite(t, "")
+	h.relay.set(func() { h.relay.losses, h.relay.isOld = `,"maxBatch":64`, true })
+	h.push("v1")
+	h.mustPullOnce()
+	h.expect("v1", "v1")
 }

@@ -39,6 +39,7 @@ type relay struct {
 	registrations int
 	polls         int
 	asked         int    // how many deliveries the last poll has asked for
+	isOld         bool   // refuse a poll for more than 16 deliveries
 	down          bool   // answer all calls with an error
 	diskFull      bool   // refuse to register hooks
 	failed        int    // calls while down
@@ -117,6 +118,10 @@ func (r *relay) next(w http.ResponseWriter, q *http.Request) {
 	limit, err := strconv.Atoi(q.FormValue("max"))
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	if r.isOld && limit > 16 {
+		http.Error(w, "max must be a whole number from 0 to 16", http.StatusBadRequest)
 		return
 	}
 	r.asked = limit

@@ -23,6 +23,7 @@ const (
 	usualBatch  = 16              // deliveries in one poll, which every relay takes
 	maxBatch    = 64              // the same for a relay that announces it
 	quickReply  = time.Second     // an empty response in less time shows that the relay did not wait
+	leaseTime   = time.Minute     // how long the relay keeps a delivery back that it has handed out
 	expireEvery = time.Hour
 	// leftPause is the delay after a poll whose deliveries were all left at the relay. It is short, so that pull reaches later
 	// deliveries before the relay offers the first ones again.
@@ -39,6 +40,7 @@ type polls struct {
 	problem      string        // why deliveries of the last poll stay at the relay
 	expired      time.Time     // when readings was last renewed, and the journal expired
 	asked        time.Time     // when the last poll began
+	left         time.Time     // when a delivery was last left at the relay
 	max          int           // how many deliveries it has asked for
 	quickest     time.Duration // the shortest poll since the hooks were registered, or 0
 	waitingSince time.Time     // the earliest arrival of a sender that may still wait
@@ -136,6 +138,10 @@ func (p *Pull) checkRegistered(b batch, told string) {
 
 // polled handles the result of a poll.
 func (p *Pull) polled(ctx context.Context, deliveries []sealed, err error, took time.Duration) {
+	if p.polls.max > usualBatch && isBadRequest(err) { // the poll has reached an older relay than the status did
+		p.Relay.maxBatch.Store(0)
+		return
+	}
 	if len(deliveries) == 0 {
 		err = cmp.Or(err, p.polls.full)
 	}
@@ -149,7 +155,7 @@ func (p *Pull) polled(ctx context.Context, deliveries []sealed, err error, took 
 	p.polls.outage = outage{}
 	p.polls.quickest = min(cmp.Or(p.polls.quickest, took), took)
 	p.polls.drained = len(deliveries) == 0
-	if p.polls.drained {
+	if p.polls.drained && p.polls.asked.Sub(p.polls.left) > leaseTime { // a lease hides a delivery from the polls
 		p.Journal.Recovered()
 	}
 	p.polls.problem = ""
@@ -160,6 +166,9 @@ func (p *Pull) polled(ctx context.Context, deliveries []sealed, err error, took 
 	came := map[arrival]int{}
 	for i := range deliveries {
 		came[p.arrive(&deliveries[i])]++
+	}
+	if came[left] > 0 {
+		p.polls.left = time.Now()
 	}
 	p.beginRound(deliveries)
 	if len(deliveries) == 0 || p.isUrgent(&deliveries[len(deliveries)-1]) {

@@ -150,7 +150,7 @@ func (t Target) killed() Target {
 func (t Target) Again() Target {
 	return Target{
 		To: t.To, State: Waiting, Marked: true, Known: t.hasHadEvent(),
-		Alike: t.Alike, Extra: t.Extra, Superseded: t.Superseded, Started: t.Started, Retry: t.Retry,
+		Alike: t.Alike, Extra: t.Extra, Superseded: t.Superseded, Started: t.Started, Due: t.Due, Retry: t.Retry,
 	}
 }
 
