@@ -28,11 +28,11 @@ var errTooLarge = errors.New("body is over the limit")
 
 // Body reads the body of a request and returns it decompressed, as valid UTF-8 and
 // without a byte order mark. The limit, in bytes, applies to the decompressed size and is
-// inclusive. The memory, at most footprint.Body(limit) and the bytes of a body in zstd, is taken from the
-// membudget.Reservation of the request. Body waits up to ten seconds for it.
+// inclusive. The memory, at most footprint.Body(limit), is taken from the
+// membudget.Reservation of the request. Body waits up to ten seconds for it. A body in zstd may take more, if that is free.
 //
 // Every error is an *Error with one of these statuses: 413 for a body over the limit, 415
-// for an unsupported compression, 408 if the client is too slow, 503 if memory is short,
+// for a body that must come plain, 408 if the client is too slow, 503 if memory is short,
 // and otherwise 400. If the declared length is over the limit, the body is refused before
 // it is read.
 func Body(r *http.Request, limit int64) ([]byte, error) {
@@ -131,6 +131,9 @@ func (in *wireReader) responseTo(err error, limit int64) *Error {
 	if errors.Is(err, errTooLarge) {
 		return tooLarge(limit)
 	}
+	if errors.Is(err, errNoRoomToDecode) {
+		return &Error{Status: http.StatusUnsupportedMediaType, Message: verdict.BadEncoding + "gzip, deflate, identity", Cause: err}
+	}
 	if e, ok := errors.AsType[*Error](in.err); ok { // the body is over a budget
 		return e
 	}
@@ -172,10 +175,11 @@ type bodyMemory struct {
 	*membudget.Reservation
 	ctx     context.Context // it ends with the request
 	maxWait time.Duration   // the body may still wait this long for memory
+	beside  int64           // bytes that the body will need beside its last buffer
 }
 
 func newBodyMemory(ctx context.Context, r *membudget.Reservation) *bodyMemory {
-	return &bodyMemory{r, ctx, maxMemoryWait}
+	return &bodyMemory{Reservation: r, ctx: ctx, maxWait: maxMemoryWait}
 }
 
 // reserve reserves n bytes of a body that will need rest more, as membudget.Reservation.Wait
@@ -225,7 +229,7 @@ func readAll(in io.Reader, memory *bodyMemory, declared, limit int64) ([]byte, e
 // grow copies a full buffer to a larger one.
 func grow(full []byte, memory *bodyMemory, declared, limit int64) ([]byte, error) {
 	capacity := nextCapacity(int64(len(full)), declared, limit)
-	if err := memory.reserve(capacity, laterMemory(capacity, int64(cap(full)), declared)); err != nil {
+	if err := memory.reserve(capacity, memory.later(capacity, int64(cap(full)), declared)); err != nil {
 		return nil, err
 	}
 	larger := append(make([]byte, 0, capacity), full...)
@@ -233,14 +237,18 @@ func grow(full []byte, memory *bodyMemory, declared, limit int64) ([]byte, error
 	return larger, nil
 }
 
-// laterMemory returns how many bytes a body of the declared length needs at most, besides a
+// later returns how many bytes a body of the declared length needs at most, besides a
 // buffer and the one before it. It returns 0 if the length is unknown.
-func laterMemory(buffer, previous, declared int64) int64 {
+func (m *bodyMemory) later(buffer, previous, declared int64) int64 {
 	last := declared + 1
-	if buffer >= last {
+	if m == nil || buffer > last {
 		return 0
 	}
-	return max(last+last/2-buffer-previous, 0)
+	beside := m.beside
+	if buffer < last {
+		beside = max(beside, last/2)
+	}
+	return max(last+beside-buffer-previous, 0)
 }
 
 // nextCapacity returns the capacity of the buffer that replaces a full one of size bytes.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"compress/zlib"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"net/http/httptest"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
@@ -277,6 +279,59 @@ func TestBodyReservesItsMemory(t *testing.T) {
 			})
 		})
 	}
+}
+
+// envelopeInZstd returns a coded text of so many bytes that shrinks as an envelope does.
+func envelopeInZstd(size int) string {
+	return inZstd(strings.Map(func(r rune) rune { return '0' + r%64 }, incompressible(size)))
+}
+
+// postInZstd reads a coded body of a declared size within a share of a budget.
+func postInZstd(ctx context.Context, budget *membudget.Budget, share quota.Limit, body io.Reader, size int, limit int64) error {
+	reservation := budget.Open(func() {}, share)
+	defer reservation.Close()
+	r := httptest.NewRequest("POST", "/", body)
+	r.ContentLength = int64(size)
+	r.Header.Set("Content-Encoding", "zstd")
+	_, err := api.Body(r.WithContext(request.NewContext(ctx, &request.Info{Memory: reservation})), limit)
+	return err
+}
+
+func TestABodyInZstdMustComePlainIfOnlyThatFitsTheMemory(t *testing.T) {
+	const limit = 2 << 20
+	for _, tt := range []struct {
+		size   int
+		memory int64
+		status int
+	}{{limit / 6 * 5, footprint.Body(limit), 0}, {limit, footprint.Body(limit), 415}, {limit, 2 * limit, 0}} {
+		coded, share := envelopeInZstd(tt.size), quota.Limit{Name: "ann", Max: membudget.MinLimit(tt.memory)}
+		err := postInZstd(t.Context(), membudget.NewBudget(membudget.MinTotal(share.Max)), share, strings.NewReader(coded), len(coded), limit)
+		checkStatus(t, err, tt.status)
+	}
+}
+
+// slowReader takes a millisecond for each 32 KiB.
+type slowReader struct{ io.Reader }
+
+func (r slowReader) Read(p []byte) (int, error) {
+	time.Sleep(time.Millisecond)
+	return r.Reader.Read(p[:min(len(p), 32<<10)])
+}
+
+// It cannot use package synctest, because the pooled decoders have channels.
+func TestBodiesInZstdDoNotBlockEachOther(t *testing.T) {
+	const limit = 1 << 20
+	coded, share := envelopeInZstd(700_000), quota.Limit{Name: "ann", Max: membudget.MinLimit(footprint.Body(limit))}
+	budget := membudget.NewBudget(membudget.MinTotal(share.Max))
+	var posts sync.WaitGroup
+	for range 4 {
+		posts.Go(func() {
+			if err := postInZstd(t.Context(), budget, share, slowReader{strings.NewReader(coded)}, len(coded), limit); err != nil {
+				t.Errorf("a body is refused: %v", err)
+			}
+		})
+	}
+	posts.Wait()
 }
 
 func TestABodyWaitsTenSecondsForMemory(t *testing.T) {

@@ -139,6 +139,18 @@ func TestPartsAreRawAndCompressedOnlyIfTheOfferSaysSo(t *testing.T) {
 	}
 }
 
+func TestAnEnvelopeNearTheUploadLimitGoesPlain(t *testing.T) {
+	for limit, want := range map[string]string{"5500000": "", "7000000": "zstd"} {
+		u, photo := newUploading(t, 1), draftWith("look", photoBytes)
+		u.offer = strings.Replace(rawOffer, "5242880", limit, 1)
+		wallettest.WantError(t, u.send(t, photo), "")
+		requests := u.wantWhole(t, photo)
+		if got := requests[len(requests)-1].Header.Get("Content-Encoding"); len(requests) != 2 || got != want {
+			t.Errorf("at a limit of %s, the last of %d requests has the coding %q; want 2 and %q", limit, len(requests), got, want)
+		}
+	}
+}
+
 func TestRawPartsHaveMoreRoom(t *testing.T) {
 	u := newUploading(t, 1)
 	u.offer = rawOffer

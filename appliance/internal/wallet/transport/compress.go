@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/internal/network/idle"
@@ -13,10 +14,19 @@ import (
 // minCompressed is the size in bytes from which an envelope is worth compressing.
 const minCompressed = 64 << 10
 
+// maxInZstd returns the size of the largest envelope to compress. A relay holds both the body and its text, and is sure to have
+// memory only for one and a half times its upload limit.
+func (o Offer) maxInZstd() int64 {
+	if !slices.Contains(o.Encodings, zstdcoding.Name) {
+		return 0
+	}
+	return o.UploadLimit / 6 * 5
+}
+
 // postCompressed is post with the content coding of the offer. A proxy or a gateway before the relay may not pass that, so
 // a refused body goes again as it is. If that helps, all later ones do.
 func (l *Line) postCompressed(ctx context.Context, c call, envelope []byte, headers *headerTransport) call {
-	if len(envelope) < minCompressed || !l.takesZstd.Load() {
+	if len(envelope) < minCompressed || int64(len(envelope)) > l.maxInZstd.Load() {
 		return l.post(ctx, c, envelope, headers)
 	}
 	headers.coding = zstdcoding.Name
@@ -30,7 +40,7 @@ func (l *Line) postCompressed(ctx context.Context, c call, envelope []byte, head
 	headers.coding = ""
 	second := l.post(ctx, c, envelope, headers)
 	if second.err == nil {
-		l.takesZstd.Store(false)
+		l.maxInZstd.Store(0)
 	}
 	second.unsent = false // the first body may have arrived
 	return second

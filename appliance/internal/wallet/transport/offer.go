@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 
@@ -21,7 +20,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/network/idle"
 	"github.com/holdmail/holdmail/appliance/internal/network/retryafter"
-	"github.com/holdmail/holdmail/appliance/internal/network/zstdcoding"
 )
 
 const (
@@ -70,7 +68,7 @@ func (l *Line) Offer(ctx context.Context, to did.ID) (offer Offer, err error) {
 	if json.Unmarshal(text, &offer) != nil || offer.UploadLimit <= 0 {
 		return Offer{}, ErrNoOffer
 	}
-	l.takesZstd.Store(slices.Contains(offer.Encodings, zstdcoding.Name))
+	l.maxInZstd.Store(offer.maxInZstd())
 	return offer, nil
 }
 

@@ -30,7 +30,7 @@ type Line struct {
 	relay        *client.Client // nil before the first call
 	url          string         // to post to
 	hasConnected atomic.Bool    // during the last call
-	takesZstd    atomic.Bool    // the offer says so, and no post has shown otherwise
+	maxInZstd    atomic.Int64   // bytes of an envelope; 0 unless the offer names the coding, and no post has shown otherwise
 	hasTakenZstd atomic.Bool
 }
 
