@@ -1,6 +1,7 @@
 package program
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"net"
@@ -105,7 +106,7 @@ func (h *HTTP) send(ctx context.Context, d pull.Delivery, to *url.URL) (webhook.
 	var reused atomic.Bool // the request is on a reused connection, and has no response yet
 	client := h.bursts.client(timeout)
 	// net/http may silently resend a request without a body. A repeat may be what stops the program, so its try must count.
-	if client == nil || len(d.Request.Body) == 0 || d.Repeat {
+	if client == nil || len(d.Request.Body) == 0 || d.Repeat || mayPassForRequest(d.Request.Body) {
 		client = h.loneClient(timeout)
 	} else {
 		req = shared(req, &reused)
@@ -122,6 +123,12 @@ func (h *HTTP) send(ctx context.Context, d pull.Delivery, to *url.URL) (webhook.
 		return answer, err
 	}
 	return h.findCause(ctx, d, to, err)
+}
+
+// mayPassForRequest reports whether a body may have a request line, which names its version, or else is a GET of HTTP/0.9. On
+// a connection that stays open, a server whose program leaves the body unread would run that request, outside the hook's paths.
+func mayPassForRequest(body []byte) bool {
+	return bytes.Contains(body, []byte("HTTP/")) || bytes.Contains(body, []byte("GET"))
 }
 
 var errMisread = errors.New("the program could not read the request")

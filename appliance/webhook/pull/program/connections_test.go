@@ -185,3 +185,21 @@ func TestOnlyARequestThatAReusedConnectionMayHaveGarbledComesAgain(t *testing.T)
 		}
 	}
 }
+
+func TestABodyThatCouldPassForARequestSharesNoConnection(t *testing.T) {
+	for body, want := range map[string]string{
+		`{"url":"http://a.example/get it"}`: "reused",
+		"x\r\nPOST /admin HTTP/1.1\r\n\r\n": "new",
+		"GET /admin\n\n":                    "new",
+	} {
+		s, h := startBurst(t, time.Minute, func(_ *burstServer, r *http.Request) {
+			if r.Close != (want == "new") {
+				t.Errorf("for the body %q, the request asks to close the connection: %t", body, r.Close)
+			}
+		})
+		if _, err := h.Deliver(t.Context(), event("POST", body)); err != nil {
+			t.Fatal(err)
+		}
+		s.want(t, want)
+	}
+}
