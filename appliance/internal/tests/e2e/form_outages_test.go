@@ -76,6 +76,7 @@ func TestTheFormInOutages(t *testing.T) {
 	t.Parallel()
 	inEachBrowser(t, func(t *testing.T, browser string) {
 		b := openTab(t, nil, browser)
+		b.inOrder = true
 		for _, story := range []struct {
 			name  string
 			check func(*testing.T, *tab)

@@ -141,6 +141,7 @@ func TestTheFormInParts(t *testing.T) {
 	t.Parallel()
 	inEachBrowser(t, func(t *testing.T, browser string) {
 		b := openTab(t, nil, browser)
+		b.inOrder = true
 		for _, story := range []struct {
 			name  string
 			check func(*testing.T, *tab)
@@ -377,7 +378,9 @@ func checkPartsInVain(t *testing.T, b *tab) {
 		}
 	})
 	b.sees(t, "#status", "video cannot be read")
-	s.wantPosts(t, "p")
+	if n := len(s.deposits.all()); n > 2 { // the page may have read the second part before
+		t.Errorf("the page has posted %d times, want at most twice", n)
+	}
 }
 
 func (s *formSite) removeAll(t testing.TB) { s.ann.must(t, "remove", s.url, "--all") }

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"bytes"
+	"compress/gzip"
 	"crypto/rand"
 	"encoding/base64"
 	"fmt"
@@ -28,7 +29,7 @@ type formSite struct {
 	relay     *relay
 	url, link string
 	ann       *penPal
-	deposits  events                           // the bodies that were posted to the endpoint
+	deposits  events                           // the bodies that were posted to the endpoint, without gzip
 	instead   atomic.Pointer[http.HandlerFunc] // answers the next request for the endpoint
 	always    atomic.Pointer[http.HandlerFunc] // answers the others
 }
@@ -47,10 +48,14 @@ func newFormSite(t testing.TB, settings ...string) *formSite {
 }
 
 func (s *formSite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if r.URL.Path == "/didcomm" {
+	renewsOffer := r.Method == http.MethodGet && r.Header.Get("Accept") == "application/json"
+	if r.URL.Path == "/didcomm" && !renewsOffer {
 		if r.Method == http.MethodPost {
-			body, _ := io.ReadAll(r.Body)
-			s.deposits.add(string(body))
+			body, err := io.ReadAll(r.Body)
+			if err != nil {
+				return
+			}
+			s.deposits.add(string(withoutGzip(body)))
 			r.Body = io.NopCloser(bytes.NewReader(body))
 		}
 		if h := s.instead.Swap(nil); h != nil {
@@ -63,6 +68,13 @@ func (s *formSite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	s.passOn(w, r)
+}
+
+func withoutGzip(body []byte) []byte {
+	if plain, err := gzip.NewReader(bytes.NewReader(body)); err == nil {
+		body, _ = io.ReadAll(plain) // the relay refuses a damaged body
+	}
+	return body
 }
 
 func (s *formSite) passOn(w http.ResponseWriter, r *http.Request) {
@@ -104,6 +116,7 @@ func TestTheForm(t *testing.T) {
 	t.Parallel()
 	inEachBrowser(t, func(t *testing.T, browser string) {
 		b := openTab(t, nil, browser)
+		b.inOrder = true
 		for _, story := range []struct {
 			name  string
 			check func(*testing.T, *tab)

@@ -20,6 +20,7 @@ import (
 func TestTheFormOutlastsAKilledRelayAndRingsOnce(t *testing.T) {
 	t.Parallel()
 	b := openTab(t, nil, "chromium")
+	b.inOrder = true
 	for _, engine := range []string{"file", "Redis"} {
 		t.Run(engine, func(t *testing.T) {
 			settings := roomOfTheGuide()
@@ -60,28 +61,41 @@ func TestTheFormOutlastsAKilledRelayAndRingsOnce(t *testing.T) {
 }
 
 // The browser has a public address, so its budget and its share of the mailbox apply.
-func TestTheFormPassesAnNginxThatTakesOneMebibyte(t *testing.T) {
+func TestTheFormPassesAProxyThatTakesOneMebibyte(t *testing.T) {
 	t.Parallel()
 	inEachBrowser(t, func(t *testing.T, browser string) {
-		e := openEntrance(t, way{http2: true, open: func(t testing.TB, e *entrance) {
-			e.behindWebServer(t, func(port, dir string, p pair) (*exec.Cmd, string) {
-				certificate := fmt.Sprintf("ssl_certificate %s;\nssl_certificate_key %s;\n", p.Chain, p.Key)
-				return nginx(t, port+" ssl", dir, "", certificate+strings.Replace(examples(t, "proxy.md", "nginx"), "client_max_body_size", "#", 1))
+		for _, name := range []string{"nginx", "Caddy"} {
+			t.Run(name, func(t *testing.T) {
+				e := openEntrance(t, way{http2: true, open: func(t testing.TB, e *entrance) {
+					e.behindWebServer(t, func(port, dir string, p pair) (*exec.Cmd, string) {
+						if name == "Caddy" {
+							site := fmt.Sprintf("https://%s:%s {\ntls %s %s\nrequest_body {\nmax_size 1MiB\n}", e.host, port, p.Chain, p.Key)
+							return caddy(t, port, dir, strings.Replace(examples(t, "proxy.md", "Caddy"), "mail.example.org {", site, 1))
+						}
+						certificate := fmt.Sprintf("ssl_certificate %s;\nssl_certificate_key %s;\n", p.Chain, p.Key)
+						return nginx(t, port+" ssl", dir, "", certificate+strings.Replace(examples(t, "proxy.md", "nginx"), "client_max_body_size", "#", 1))
+					})
+				}}, twoMachines(t))
+				checkFormBehindProxy(t, e, openTab(t, e.onClient, browser))
 			})
-		}}, twoMachines(t))
-		ann := newPenPal(t, "SSL_CERT_FILE="+e.ca.File)
-		ann.machine = e.onClient
-		e.set("HOLDMAIL_MAILBOXES=" + string(ann.at(t, e.origin).DID))
-		e.restart(t, t)
-
-		b := openTab(t, e.onClient, browser)
-		for _, size := range []int{2_500_000, 3_450_000} { // the first fits one envelope, and the second is at the limit
-			file := noiseOf(size)
-			b.write(t, ann.link(t), "signed", savedAs(t, "form.pdf", file))
-			b.click(t, "#send", "Sent")
-			ann.readsFiles(t, "signed", file)
 		}
 	})
+}
+
+func checkFormBehindProxy(t *testing.T, e *entrance, b *tab) {
+	ann := newPenPal(t, "SSL_CERT_FILE="+e.ca.File)
+	ann.machine = e.onClient
+	e.set("HOLDMAIL_MAILBOXES=" + string(ann.at(t, e.origin).DID))
+	// The first is at the limit, the second fits one envelope, and the third is at the limit of raw parts.
+	for _, size := range []int{3_450_000, 2_500_000, 4_590_000} {
+		e.restart(t, t) // with a new budget
+		file := noiseOf(size)
+		b.write(t, ann.link(t), "signed", savedAs(t, "form.pdf", file))
+		b.do(t, "evaluate", compressAlways)
+		b.click(t, "#send", "Sent")
+		b.finds(t, "statusesOfGzip.includes(202) && !statusesOfGzip.includes(400)", "true")
+		ann.readsFiles(t, "signed", file)
+	}
 }
 
 // The other relay has the default limits. The long form's file is larger than its mailbox.

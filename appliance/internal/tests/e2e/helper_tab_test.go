@@ -21,6 +21,7 @@ type tab struct {
 	log       *output
 	downloads string // the folder
 	driver    int    // the id of the process that has started the browser
+	inOrder   bool   // a form posts one plain envelope at a time, so that a test knows which post comes next
 }
 
 var installDriver = sync.OnceValue(func() error { return npmInstallIn("browsers") })
@@ -90,6 +91,9 @@ func (b *tab) write(t testing.TB, link, text string, files ...string) {
 	t.Helper()
 	b.do(t, "open", link)
 	b.sees(t, "form", "Your message")
+	if b.inOrder {
+		b.do(t, "evaluate", "Flight.maxPosts = 1; delete window.CompressionStream")
+	}
 	b.do(t, "click", "#text")
 	b.do(t, "type", text)
 	if len(files) > 0 {

@@ -29,6 +29,10 @@ var (
 	envelopeJS string
 	//go:embed script/deposit.js
 	depositJS string
+	//go:embed script/compress.js
+	compressJS string
+	//go:embed script/flight.js
+	flightJS string
 	//go:embed script/patience.js
 	patienceJS string
 	//go:embed script/parts.js
@@ -47,7 +51,8 @@ var (
 	})
 	withForm = sync.OnceValue(func() string {
 		// The attribute keeps Cloudflare's Rocket Loader from replacing the element.
-		script := `<script data-cfasync="false">` + encodingJS + x25519JS + envelopeJS + depositJS + patienceJS + partsJS + transferJS + awakeJS + localpage.AttachingScript() + formJS + "</script>"
+		script := `<script data-cfasync="false">` + encodingJS + x25519JS + envelopeJS + depositJS + compressJS + patienceJS + flightJS +
+			partsJS + transferJS + awakeJS + localpage.AttachingScript() + formJS + "</script>"
 		return strings.NewReplacer("{{form}}", formHTML, "{{script}}", script).Replace(localpage.Styled(pageHTML))
 	})
 	formPolicy = sync.OnceValue(func() string { return localpage.PolicyOf(withForm()) })

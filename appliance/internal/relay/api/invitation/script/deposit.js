@@ -1,6 +1,6 @@
 // Posts an envelope to the relay, and says what the response means for the sender.
 /* global ENVELOPE_TYPE */
-/* exported deposit, pageAnswers */
+/* exported deposit, pageAnswers, currentOffer */
 'use strict';
 
 /**
@@ -14,6 +14,12 @@
  * @property {boolean} [hasLostParts] the relay has stored nothing, because it may have lost parts since the receipt
  * @property {boolean} [isMailboxFull]
  * @property {boolean} [isCut] a reset or a 502, with which some proxies end an envelope that is too large
+ * @property {'likely' | 'possibly'} [codingAtFault] a plain body may pass where a compressed one has failed
+ *
+ * @typedef {object} Try
+ * @property {string[]} receipts of the parts that the envelope follows
+ * @property {(fraction: number) => void} onProgress
+ * @property {AbortSignal} signal
  */
 
 // A try ends after this long without progress. Progress counts the bytes that have reached a buffer, such as Tor's,
@@ -35,13 +41,12 @@ const ADVICE_FOR_ROOM = new Map([
 
 /**
  * Makes one try at the page's own URL.
- * @param {Bytes} envelope
- * @param {string} receipt the newest one of the parts that the envelope follows, or ''
- * @param {(fraction: number) => void} onProgress
- * @param {AbortSignal} signal
+ * @param {Bytes} body an envelope
+ * @param {Try} thisTry
+ * @param {string} [coding] of the body
  * @returns {Promise<Outcome>}
  */
-async function deposit(envelope, receipt, onProgress, signal) {
+async function deposit(body, { receipts, onProgress, signal }, coding) {
   if (signal.aborted) return { result: 'refused', advice: 'You have stopped.' };
   return new Promise((resolve) => {
     const request = new XMLHttpRequest(); // fetch does not report the progress of an upload
@@ -50,7 +55,7 @@ async function deposit(envelope, receipt, onProgress, signal) {
       isAborted = true;
       request.abort();
     };
-    const timeout = SILENCE_MS + envelope.length / SLOW_BYTES_PER_MS;
+    const timeout = SILENCE_MS + body.length / SLOW_BYTES_PER_MS;
     let timer = setTimeout(abort, timeout);
     let movedAt = Date.now();
     const running = new AbortController(); // removes the listeners, which would keep each envelope in memory
@@ -66,7 +71,7 @@ async function deposit(envelope, receipt, onProgress, signal) {
       clearTimeout(timer);
       timer = setTimeout(abort, timeout);
       movedAt = Date.now();
-      onProgress(loaded / envelope.length);
+      onProgress(loaded / body.length);
     });
     request.addEventListener('loadend', () => {
       clearTimeout(timer);
@@ -77,24 +82,46 @@ async function deposit(envelope, receipt, onProgress, signal) {
     request.responseType = 'json';
     request.setRequestHeader('Content-Type', ENVELOPE_TYPE);
     request.setRequestHeader('Accept', 'application/json');
-    if (receipt) request.setRequestHeader(RECEIPT_HEADER, receipt);
-    request.send(envelope);
+    if (coding) request.setRequestHeader('Content-Encoding', coding);
+    if (receipts.length > 0) request.setRequestHeader(RECEIPT_HEADER, receipts.join());
+    request.send(body);
   });
 }
 
 /**
  * Reports whether the page's own URL answers, which it does not during an outage.
  * @param {AbortSignal} signal
- * @returns {Promise<boolean>}
  */
 async function pageAnswers(signal) {
-  if (signal.aborted) return false;
+  return (await getPage('*/*', signal))?.status === 200;
+}
+
+/**
+ * Returns the offer that the page would have now, or nothing if the relay does not tell.
+ * @param {AbortSignal} signal
+ * @returns {Promise<Offer | undefined>}
+ */
+async function currentOffer(signal) {
+  const answer = (await getPage('application/json', signal))?.response;
+  return typeof answer?.rawParts === 'boolean' ? answer : undefined;
+}
+
+/**
+ * Returns a request for the page's own URL once it has ended.
+ * @param {string} accept
+ * @param {AbortSignal} signal
+ * @returns {Promise<XMLHttpRequest | undefined>}
+ */
+async function getPage(accept, signal) {
+  if (signal.aborted) return undefined;
   return new Promise((resolve) => {
     const request = new XMLHttpRequest();
     signal.addEventListener('abort', () => request.abort());
-    request.addEventListener('loadend', () => resolve(request.status === 200));
+    request.addEventListener('loadend', () => resolve(request));
     request.open('GET', location.href);
     request.timeout = PROBE_MS;
+    request.responseType = 'json';
+    request.setRequestHeader('Accept', accept);
     request.setRequestHeader('Cache-Control', 'no-cache');
     request.send();
   });
@@ -110,6 +137,7 @@ function outcomeOfRequest(request, isAborted) {
   const outcome = outcomeOf(request.status, body);
   outcome.isCut = !isAborted && [0, 502].includes(request.status);
   outcome.receipt = request.getResponseHeader(RECEIPT_HEADER) ?? undefined;
+  if (outcome.result !== 'stored' && !isAborted) outcome.codingAtFault = faultOfCoding(request.status, body);
   outcome.hasLostParts = request.status === 412;
   outcome.isMailboxFull = body.error === 'mailbox full';
   if (request.status === 413) { // a gateway may drop the header, but passes on the code of a policy
@@ -121,6 +149,18 @@ function outcomeOfRequest(request, isAborted) {
     outcome.pauseMS = Math.max(asked, MIN_PAUSE_MS);
   }
   return outcome;
+}
+
+/**
+ * The wallet has the same rule.
+ * @param {number} status of a failure; 0 without a response
+ * @param {{error?: unknown}} body
+ * @returns {Outcome['codingAtFault']}
+ */
+function faultOfCoding(status, { error }) {
+  if ([400, 415].includes(status)) return 'likely';
+  const isByRelay = typeof error === 'string';
+  return isByRelay || [408, 412, 413, 429, 504].includes(status) ? undefined : 'possibly';
 }
 
 /**

@@ -1,7 +1,7 @@
 // Encrypts a basic message without a sender (DIDComm Messaging v2.1, "anoncrypt").
 /* global agreeInScript */
 /* global utf8, fromBase64, toBase64URL, toJSON */
-/* exported seal, newSealing */
+/* exported seal, sealBytes, newSealing */
 'use strict';
 
 /**
@@ -43,23 +43,33 @@ async function newSealing({ key }) {
  * @param {Sealing} [sealing] makes the same bytes again. Two different envelopes with one sealing would reveal their contents.
  */
 async function seal(content, recipient, marks, sealing) {
-  const { subtle } = crypto;
-  const { to, kid } = recipient;
-  const { id, createdTime, publicKey, secret, contentKey, iv } = sealing ?? await newSealing(recipient);
+  sealing ??= await newSealing(recipient);
   const message = {
-    id,
+    id: sealing.id,
     typ: 'application/didcomm-plain+json',
     type: 'https://didcomm.org/basicmessage/2.0/message',
-    to: [to],
-    created_time: createdTime,
+    to: [recipient.to],
+    created_time: sealing.createdTime,
     ...content,
   };
+  return sealBytes(toJSON(message), recipient, marks, sealing);
+}
+
+/**
+ * Is like seal for any plaintext.
+ * @param {Bytes} plaintext
+ * @param {Recipient} recipient
+ * @param {object | undefined} marks
+ * @param {Sealing} sealing
+ */
+async function sealBytes(plaintext, { kid }, marks, { publicKey, secret, contentKey, iv }) {
+  const { subtle } = crypto;
   const epk = { kty: 'OKP', crv: 'X25519', x: toBase64URL(publicKey) };
   const apv = new Uint8Array(await subtle.digest('SHA-256', utf8(kid)));
   const header = toBase64URL(utf8(JSON.stringify({ typ: ENVELOPE_TYPE, alg: KEY_AGREEMENT, enc: 'A256GCM', epk, apv: toBase64URL(apv), ...marks })));
 
   const wrappedKey = await subtle.wrapKey('raw', contentKey, await deriveWrappingKey(secret, apv), 'AES-KW');
-  const encrypted = new Uint8Array(await subtle.encrypt({ name: 'AES-GCM', iv, additionalData: utf8(header) }, contentKey, toJSON(message)));
+  const encrypted = new Uint8Array(await subtle.encrypt({ name: 'AES-GCM', iv, additionalData: utf8(header) }, contentKey, plaintext));
   return toJSON({
     protected: header,
     recipients: [{ header: { kid }, encrypted_key: toBase64URL(wrappedKey) }],

@@ -40,10 +40,8 @@ const ui = {
 /** @type {Offer & {endpoints: string[]}} */
 const offer = JSON.parse(new TextDecoder().decode(fromBase64(ui.writing.dataset.offer ?? '')));
 
-const MAX_BYTES = messageLimit(offer);
 const MAX_FILES = 100; // "holdmail read" saves no more unless it is asked to
-const PHOTO_BYTES = Math.min(500_000, 0.9 * MAX_BYTES); // by default, five fit into a message, and into a sender's share
-const LIMIT = formatSize(MAX_BYTES, Math.floor);
+const PHOTO_BYTES = Math.min(500_000, 0.9 * messageLimit(offer)); // by default, five fit into a message, and into a sender's share
 const SEND = ui.send.textContent;
 const SCREENSHOT = 'Replace each large photo with a screenshot of it';
 
@@ -149,7 +147,7 @@ function takeChoice(files, folders) {
 
 /** @param {File[]} files */
 async function addFiles(files) {
-  keepReadable(files, attachments.map(({ original }) => original), MAX_BYTES);
+  keepReadable(files, attachments.map(({ original }) => original), messageLimit(offer));
   /** @type {Attachment[]} */
   const added = files.map((file) => ({ original: file, file }));
   attachments.push(...added);
@@ -166,7 +164,7 @@ async function addFiles(files) {
 
 /** Reports whether the draft is too large because of photos that cannot be shrunk. */
 function needsScreenshot() {
-  const excess = draftBytes() - MAX_BYTES;
+  const excess = draftBytes() - messageLimit(offer);
   return excess > 0 && excess < attachments.reduce((sum, { canShrink, file }) => sum + (canShrink === false ? file.size : 0), 0);
 }
 
@@ -252,10 +250,10 @@ function refusalTitle() {
 
 /** Returns what the sender must change before the draft can be sent, or ''. */
 function findFlaw() {
-  if (draftBytes() <= MAX_BYTES) return '';
+  if (draftBytes() <= messageLimit(offer)) return '';
   const otherwise = needsScreenshot() ? SCREENSHOT : 'Choose smaller files';
   const remedy = largePhotos().length > 0 ? 'Make the photos smaller' : otherwise;
-  return `It is too large: the limit for one message is ${LIMIT}. ${remedy}, or send some files in another message.`;
+  return `It is too large: the limit for one message is ${formatLimit()}. ${remedy}, or send some files in another message.`;
 }
 
 /**
@@ -287,7 +285,7 @@ async function upload(current, draft) {
     return await current.send(draft, { signal: stopper.signal, onProgress: showProgress, onWait: showSending });
   } finally {
     ui.stop.hidden = true;
-    showNextAttempt();
+    showHints(); // the limit may have changed
   }
 }
 
@@ -325,8 +323,8 @@ function showStatus(tone, title, ...detail) {
 
 function showHints() {
   const bytes = draftBytes();
-  const isOver = bytes > MAX_BYTES;
-  let text = `One message can have up to ${LIMIT}.`;
+  const isOver = bytes > messageLimit(offer);
+  let text = `One message can have up to ${formatLimit()}.`;
   if (isOver) {
     text += ` This one is too large, with ${formatSize(bytes, Math.ceil)}.`;
     if (needsScreenshot()) text += ` ${SCREENSHOT}.`;
@@ -408,6 +406,10 @@ function about(name, element) {
   element.id = `part-${++lastID}`;
   element.setAttribute('aria-labelledby', `${element.id} ${name.id}`);
   return element;
+}
+
+function formatLimit() {
+  return formatSize(messageLimit(offer), Math.floor);
 }
 
 /** @param {number} bytes */

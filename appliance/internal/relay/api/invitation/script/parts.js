@@ -1,15 +1,12 @@
 // Cuts a file into parts, and makes the attachment by which a message names them (docs/clients/parts.md).
-/* global seal, newSealing, utf8, digestOf, readRange, UnreadableFile */
+/* global seal, sealBytes, newSealing, utf8, digestOf, readRange, UnreadableFile */
 /* exported countParts, Parts, linkedData, LONGEST_LINK */
 'use strict';
 
-/**
- * @typedef {object} Part
- * @property {Bytes} envelope
- * @property {number} bytes of the file
- */
+/** @typedef {Payload & {bytes: number}} Part A piece of a file with so many bytes, in its envelope. */
 
 const PART_BYTES = 512 << 10; // its envelope passes a proxy that takes 1 MiB
+const PIECE_TYPE = 'application/octet-stream';
 const LONGEST_LINK = `part:${'x'.repeat(43)}:${PART_BYTES}`;
 
 /** @param {File} file */
@@ -21,6 +18,7 @@ function countParts(file) {
 class Parts {
   #file;
   #recipient;
+  #isRaw;
   /** @type {Sealing[]} */
   #sealings = [];
   /** @type {string[]} The links of the parts that have been sealed. */
@@ -28,11 +26,12 @@ class Parts {
 
   /**
    * @param {File} file
-   * @param {Recipient} recipient
+   * @param {Offer} offer
    */
-  constructor(file, recipient) {
+  constructor(file, offer) {
     this.#file = file;
-    this.#recipient = recipient;
+    this.#recipient = offer;
+    this.#isRaw = offer.rawParts;
   }
 
   /**
@@ -43,16 +42,28 @@ class Parts {
   async seal(index) {
     const file = this.#file;
     const piece = await readRange(file, index * PART_BYTES, Math.min((index + 1) * PART_BYTES, file.size));
-    const content = `Part ${index + 1} of ${countParts(file)} of ${file.name}. A current holdmail joins the parts by itself. Otherwise, save them all, and join them in order with cat.`;
-    const filename = `${file.name}.${String(index + 1).padStart(3, '0')}`;
-    const attachment = { id: '1', filename, media_type: 'application/octet-stream', data: { base64: piece } };
     const sealing = this.#sealings[index] ??= await newSealing(this.#recipient);
-    const envelope = await seal({ body: { content }, attachments: [attachment] }, this.#recipient, { holdmail_part: true }, sealing);
+    const envelope = this.#isRaw
+      ? await sealBytes(piece, this.#recipient, { cty: PIECE_TYPE, holdmail_part: true }, sealing)
+      : await seal(contentOfPart(file, index, piece), this.#recipient, { holdmail_part: true }, sealing);
     const link = `part:${await digestOf(envelope)}:${piece.length}`;
     this.links[index] ??= link;
     if (link !== this.links[index]) throw new UnreadableFile(file); // these bytes must not leave the page
     return { envelope, bytes: piece.length };
   }
+}
+
+/**
+ * Returns the message of a part that is not raw.
+ * @param {File} file
+ * @param {number} index from 0
+ * @param {Bytes} piece
+ * @returns {Content}
+ */
+function contentOfPart(file, index, piece) {
+  const content = `Part ${index + 1} of ${countParts(file)} of ${file.name}. A current holdmail joins the parts by itself. Otherwise, save them all, and join them in order with cat.`;
+  const filename = `${file.name}.${String(index + 1).padStart(3, '0')}`;
+  return { body: { content }, attachments: [{ id: '1', filename, media_type: PIECE_TYPE, data: { base64: piece } }] };
 }
 
 /** @param {string[]} links */

@@ -1,5 +1,5 @@
 // Repeats the deposit of one envelope for as long as it may still pass.
-/* global deposit, pageAnswers */
+/* global pageAnswers */
 /* exported depositPatiently */
 'use strict';
 
@@ -12,7 +12,8 @@
  * @typedef {object} Guards
  * @property {boolean} isLarge a proxy may cut the envelope off for its size
  * @property {() => boolean} isTooLate
- * @property {string} receipt of the parts that the envelope follows, or ''
+ * @property {string[]} receipts of the parts that the envelope follows
+ * @property {Promise<void>} [turn] resolves once the earlier parts have ended. Only the first try begins before that.
  */
 
 const PATIENCE_MS = 600_000;
@@ -33,13 +34,14 @@ const CUT_OFF = {
 /**
  * Posts the same bytes until they are stored or refused for good. It gives up once it has tried for PATIENCE_MS since its
  * start, a pause of the rate limit, or the sender's return to the page. After one unknown result, only a receipt changes that.
- * @param {Bytes} envelope
+ * @param {(thisTry: Try) => Promise<Outcome>} deposit
  * @param {Attempt} attempt
  * @param {Guards} guards
  * @returns {Promise<Outcome>}
  */
-async function depositPatiently(envelope, { signal, onProgress, onWait }, { isLarge, isTooLate, receipt }) {
+async function depositPatiently(deposit, { signal, onProgress, onWait }, { isLarge, isTooLate, receipts, turn }) {
   const patience = new Patience(signal);
+  turn?.then(() => patience.renew());
   const onMove = (/** @type {number} */ fraction) => {
     onWait('');
     onProgress(fraction);
@@ -49,10 +51,10 @@ async function depositPatiently(envelope, { signal, onProgress, onWait }, { isLa
   let pausedMS = 0;
   const ending = (/** @type {Outcome} */ last) => mayHaveArrived && last.result === 'refused' ? { ...last, result: /** @type {const} */ ('unknown') } : last;
   try {
-    while (!isTooLate()) {
+    for (; !isTooLate(); await turn) {
       onProgress(0);
       patience.beginTry();
-      const outcome = await deposit(envelope, receipt, onMove, signal);
+      const outcome = await deposit({ receipts, onProgress: onMove, signal });
       mayHaveArrived ||= outcome.result === 'unknown';
       if (!outcome.obstacle) return ending(outcome);
       onProgress(0);

@@ -1,5 +1,5 @@
 // Brings a draft to the relay, in one envelope or in parts, and remembers how far the attempts have come.
-/* global seal, utf8, toJSON, digestOf, depositPatiently, startClock, readRange, countParts, Parts, linkedData, PART_BYTES, LONGEST_LINK */
+/* global seal, utf8, toJSON, digestOf, depositPatiently, currentOffer, Compressor, Flight, startClock, readRange, countParts, Parts, linkedData, PART_BYTES, LONGEST_LINK */
 /* exported Transfer, messageLimit */
 'use strict';
 
@@ -8,6 +8,8 @@
  * @property {number} uploadLimit of an envelope, in bytes
  * @property {number} room for the envelopes of one sender, in bytes; 0 if the recipient gets no parts
  * @property {number} lifetime of mail, in seconds
+ * @property {boolean} rawParts the recipient's reader takes them
+ * @property {string[]} encodings of a posted body
  *
  * @typedef {Recipient & Limits} Offer
  *
@@ -24,7 +26,7 @@
  * @typedef {object} Upload How far the parts of one file have come.
  * @property {() => number} age of the first part, in milliseconds
  * @property {number} confirmed the number of parts that the relay has confirmed
- * @property {Part} [unconfirmed]
+ * @property {Part[]} unconfirmed the sealed parts that follow those. A file that is held open gives each piece only once.
  */
 
 const PART_CAPACITY = PART_BYTES + 2000; // a part has the name of its file twice
@@ -65,7 +67,8 @@ function takesParts(offer) {
  * @param {Offer} offer
  */
 function messageLimit(offer) {
-  return Math.max(envelopeLimit(offer), takesParts(offer) ? Math.min(0.55 * offer.room, 500e6) : 0);
+  const share = offer.rawParts ? 0.73 : 0.55; // of the room, which counts envelopes
+  return Math.max(envelopeLimit(offer), takesParts(offer) ? Math.min(share * offer.room, 500e6) : 0);
 }
 
 /** @param {Draft} draft */
@@ -89,14 +92,15 @@ function isSameDraft(a, b) {
 /** The attempts to send one message. The draft may change between them. After a receipt, the next message needs a new Transfer. */
 class Transfer {
   #offer;
+  #compressor;
   /** @type {Letter | undefined} The recipient recognises a repeat only by its bytes. */
   #letter;
   /** @type {WeakMap<File, Parts>} */
   #parts = new WeakMap();
   /** @type {WeakMap<File, Upload>} */
   #uploads = new WeakMap();
-  /** The newest receipt of the uploads. A relay of release 12 gives none. */
-  #receipt = '';
+  /** @type {string[]} The newest receipts. Each stands only for those that its post has shown. A relay of release 12 gives none. */
+  #receipts = [];
   /** A draft of this size has been too large for one envelope. */
   #splitFrom = Infinity;
   /** @type {{draft: Draft, digest: string} | undefined} The envelope of a draft that was split although it may have arrived. */
@@ -104,9 +108,10 @@ class Transfer {
   /** Is true if any letter may have arrived, also one of a draft that has changed since. */
   anyMayHaveArrived = false;
 
-  /** @param {Offer} offer */
+  /** @param {Offer} offer whose rawParts an attempt may update */
   constructor(offer) {
     this.#offer = offer;
+    this.#compressor = new Compressor(offer);
   }
 
   /** Is true if the last letter may have arrived. */
@@ -160,7 +165,7 @@ class Transfer {
    */
   async #sendWholeOrSplit(draft, attempt) {
     const letter = await this.#letterFor(draft, await contentOf(draft, () => undefined));
-    const outcome = letter.envelope.length > this.#offer.uploadLimit ? TOO_LARGE : await this.#postLetter(letter, attempt, { isTooLate: () => false, receipt: '' });
+    const outcome = letter.envelope.length > this.#offer.uploadLimit ? TOO_LARGE : await this.#postLetter(letter, attempt, { isTooLate: () => false, receipts: [] });
     if (!this.#canSplit(draft) || !(outcome.isOverProxyLimit || outcome === TOO_LARGE)) return outcome;
     this.#splitFrom = sizeOf(draft);
     if (letter.mayHaveArrived) this.#whole = { draft, digest: await digestOf(letter.envelope) };
@@ -191,13 +196,25 @@ class Transfer {
 
     if (this.isStale(draft)) this.#beginAgain();
     if (this.#letter && this.#letter.digest !== await digestOf(toJSON(await this.#linkedContent(draft)))) this.#dropLetter();
+    if (!this.mayHaveArrived) await this.#renewOffer(attempt.signal); // otherwise the parts must keep their bytes
+    if (sizeOf(draft) > messageLimit(this.#offer)) return TOO_LARGE;
     for (let round = 1; ; round++) {
       const outcome = await this.#sendPartsAndLetter(draft, attempt);
-      if (!outcome.hasLostParts || !this.#receipt) return outcome;
+      if (!outcome.hasLostParts || this.#receipts.length === 0) return outcome;
       this.#beginAgain();
       unfinishedBytes = 0;
       if (round === 2) return { ...outcome, advice: LOST_TWICE };
     }
+  }
+
+  /**
+   * Asks which form of parts the recipient takes now, because the page may have been open for days.
+   * @param {AbortSignal} signal
+   */
+  async #renewOffer(signal) {
+    const { rawParts } = await currentOffer(signal) ?? this.#offer;
+    if (this.#offer.rawParts && !rawParts) this.#dropParts();
+    this.#offer.rawParts = rawParts;
   }
 
   /**
@@ -217,28 +234,56 @@ class Transfer {
   }
 
   /**
-   * Seals and posts the parts that the relay has not confirmed, one at a time. It returns the first failure.
+   * Posts the parts that the relay has not confirmed, and prepares the next one meanwhile. It returns the first failure.
    * @param {Draft} draft
    * @param {Attempt} attempt
    */
   async #sendParts(draft, attempt) {
-    for (const file of draft.files) {
+    const flight = new Flight({ ...attempt, onProgress: (bytes) => attempt.onProgress((this.#confirmedBytes(draft) + bytes) / bytesOf(draft.files)) });
+    try {
+      for await (const { part, upload } of this.#unconfirmedParts(draft)) {
+        await this.#compressor.compress(part, () => flight.isIdle);
+        await flight.awaitRoom();
+        if (flight.failure) break;
+        const guards = this.#guardsOf(draft);
+        flight.begin(part.bytes, (own, turn) => this.#post(part, own, { ...guards, turn }), ({ receipt }) => this.#confirm(upload, receipt));
+      }
+    } finally {
+      await flight.end();
+    }
+    return flight.failure;
+  }
+
+  /**
+   * Yields the parts that the relay has not confirmed, and seals each only when it is asked for.
+   * @param {Draft} draft
+   */
+  async *#unconfirmedParts({ files }) {
+    for (const file of files) {
       const parts = this.#parts.get(file) ?? new Parts(file, this.#offer);
       this.#parts.set(file, parts);
-      const upload = this.#uploads.get(file) ?? { age: startClock(), confirmed: 0 };
-      while (upload.confirmed < countParts(file)) {
-        const part = upload.unconfirmed ??= await parts.seal(upload.confirmed);
-        this.#uploads.set(file, upload);
-        const onProgress = (/** @type {number} */ fraction) => attempt.onProgress((this.#confirmedBytes(draft) + fraction * part.bytes) / bytesOf(draft.files));
-        const outcome = await this.#post(part.envelope, { ...attempt, onProgress }, this.#guardsOf(draft));
-        if (outcome.result !== 'stored') return outcome;
-        this.#receipt = outcome.receipt ?? this.#receipt;
-        unfinishedBytes += part.bytes;
-        upload.confirmed++;
-        upload.unconfirmed = undefined;
+      const upload = this.#uploads.get(file) ?? { age: startClock(), confirmed: 0, unconfirmed: [] };
+      for (let index = upload.confirmed; index < countParts(file); index++) {
+        let part = upload.unconfirmed[index - upload.confirmed];
+        if (!part) {
+          part = await parts.seal(index);
+          upload.unconfirmed.push(part);
+          this.#uploads.set(file, upload);
+        }
+        yield { part, upload };
       }
     }
-    return undefined;
+  }
+
+  /**
+   * Counts the first unconfirmed part of an upload as confirmed.
+   * @param {Upload} upload
+   * @param {string | undefined} receipt
+   */
+  #confirm(upload, receipt) {
+    if (receipt) this.#receipts = [...this.#receipts, receipt].slice(-Flight.maxPosts);
+    unfinishedBytes += upload.unconfirmed.shift()?.bytes ?? 0;
+    upload.confirmed++;
   }
 
   /** @param {Draft} draft */
@@ -259,16 +304,18 @@ class Transfer {
    * @param {Draft} draft
    */
   #guardsOf(draft) {
-    return { isTooLate: () => this.isStale(draft), receipt: this.#receipt };
+    return { isTooLate: () => this.isStale(draft), receipts: this.#receipts };
   }
 
   /**
-   * @param {Bytes} envelope
+   * @param {Payload} payload
    * @param {Attempt} attempt
    * @param {Omit<Guards, 'isLarge'>} guards
    */
-  #post(envelope, attempt, guards) {
-    return depositPatiently(envelope, attempt, { ...guards, isLarge: capacityOf(envelope.length, this.#offer) > PART_CAPACITY });
+  #post(payload, attempt, guards) {
+    const isLarge = capacityOf(payload.envelope.length, this.#offer) > PART_CAPACITY;
+    const deposit = (/** @type {Try} */ thisTry) => isLarge ? this.#compressor.depositLarge(payload, thisTry) : this.#compressor.deposit(payload, thisTry);
+    return depositPatiently(deposit, attempt, { ...guards, isLarge });
   }
 
   /**
@@ -291,7 +338,7 @@ class Transfer {
   async #postLetter(letter, attempt, guards) {
     if (letter !== this.#letter) this.#dropLetter();
     this.#letter = letter;
-    const outcome = await this.#post(letter.envelope, attempt, guards);
+    const outcome = await this.#post({ envelope: letter.envelope }, attempt, guards);
     letter.mayHaveArrived ||= outcome.result !== 'refused';
     this.anyMayHaveArrived ||= letter.mayHaveArrived;
     return outcome;
@@ -299,17 +346,19 @@ class Transfer {
 
   /** Forgets the last letter. If it may have arrived, its parts go with it, because a part belongs to one letter. */
   #dropLetter() {
-    if (this.mayHaveArrived) {
-      this.#parts = new WeakMap();
-      this.#beginAgain();
-    }
+    if (this.mayHaveArrived) this.#dropParts();
     this.#letter = undefined;
+  }
+
+  #dropParts() {
+    this.#parts = new WeakMap();
+    this.#beginAgain();
   }
 
   /** Forgets what the relay has confirmed. */
   #beginAgain() {
     this.#uploads = new WeakMap();
-    this.#receipt = '';
+    this.#receipts = [];
   }
 
   /** @param {Draft} draft */
