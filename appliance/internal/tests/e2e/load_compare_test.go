@@ -98,13 +98,13 @@ func costs() []comparison {
 func TestCompare(t *testing.T) {
 	programs := [2]string{programOf(t, os.Getenv("HOLDMAIL_E2E_OLD")), programOf(t, os.Getenv("HOLDMAIL_E2E_NEW"))}
 	var rateRows, costRows []comparedRow
-	for _, group := range []string{onCard, onFile, onRedis, ofCommands, ofKeptMail, ofFiles} {
+	for _, group := range []string{onCard, onFile, onRedis, ofCommands, ofKeptMail, ofFiles, ofForm} {
 		t.Run(group, func(t *testing.T) {
 			if group == onCard {
 				needCard(t)
 			}
 			rateRows = append(rateRows, compareAll(t, programs, group, rates())...)
-			costRows = append(costRows, compareAll(t, programs, group, slices.Concat(costs(), keptMailCosts(), fileCosts()))...)
+			costRows = append(costRows, compareAll(t, programs, group, slices.Concat(costs(), keptMailCosts(), fileCosts(), formCosts()))...)
 		})
 	}
 	if len(rateRows)+len(costRows) == 0 {
