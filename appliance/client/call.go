@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math"
 	"net"
 	"net/http"
 	"net/http/httptrace"
@@ -20,7 +19,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/network/earlyanswer"
 	"github.com/holdmail/holdmail/appliance/internal/network/idle"
-	"github.com/holdmail/holdmail/appliance/internal/network/zstdcoding"
+	"github.com/holdmail/holdmail/appliance/internal/network/unbase64"
 )
 
 // request is one call.
@@ -48,9 +47,8 @@ func (c *Client) open(ctx context.Context, r request) (*answer, error) {
 		return nil, err
 	}
 	a := &answer{ctx: ctx, header: res.Header, body: res.Body, text: timedBody{res.Body, timer}, timer: timer, max: r.maxAnswer, left: r.maxAnswer}
-	if r.isList && res.Header.Get("Content-Encoding") == zstdcoding.Name {
-		// Frames may be empty, so the bytes on the wire need a limit too. A frame may reach beyond the limit of the text.
-		a.text = zstdcoding.NewReader(io.LimitReader(a.text, min(r.maxAnswer, math.MaxInt64/4)*2+1<<20))
+	if r.isList && res.Header.Get("Content-Encoding") == unbase64.Name {
+		a.text = unbase64.NewReader(a.text)
 	}
 	if res.StatusCode != http.StatusOK {
 		defer a.Close()
@@ -79,7 +77,7 @@ func (c *Client) send(ctx context.Context, r request, timer *idle.Timer) (*http.
 	}
 	maps.Copy(req.Header, r.header)
 	if r.isList {
-		req.Header.Set("Accept-Encoding", zstdcoding.Name)
+		req.Header.Set("Accept-Encoding", unbase64.Name)
 	}
 	if c.selftest {
 		req.Header.Set("Holdmail-Selftest", "1")

@@ -18,8 +18,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/footprint"
+	"github.com/holdmail/holdmail/appliance/internal/network/unbase64"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
-	"github.com/holdmail/holdmail/appliance/internal/network/zstdcoding"
 	"github.com/holdmail/holdmail/appliance/internal/relay/request"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
 )
@@ -29,10 +29,10 @@ var errTooLarge = errors.New("body is over the limit")
 // Body reads the body of a request and returns it decompressed, as valid UTF-8 and
 // without a byte order mark. The limit, in bytes, applies to the decompressed size and is
 // inclusive. The memory, at most footprint.Body(limit), is taken from the
-// membudget.Reservation of the request. Body waits up to ten seconds for it. A body in zstd may take more, if that is free.
+// membudget.Reservation of the request. Body waits up to ten seconds for it.
 //
 // Every error is an *Error with one of these statuses: 413 for a body over the limit, 415
-// for a body that must come plain, 408 if the client is too slow, 503 if memory is short,
+// for an unsupported compression, 408 if the client is too slow, 503 if memory is short,
 // and otherwise 400. If the declared length is over the limit, the body is refused before
 // it is read.
 func Body(r *http.Request, limit int64) ([]byte, error) {
@@ -42,13 +42,10 @@ func Body(r *http.Request, limit int64) ([]byte, error) {
 	}
 	in, memory := &wireReader{body: r.Body, left: wireLimit}, newBodyMemory(r.Context(), request.Of(r).Memory)
 	var body []byte
-	switch coding {
-	case "":
+	if coding == "" {
 		body, err = readAll(in, memory, r.ContentLength, limit)
-	case zstdcoding.Name:
-		body, err = readZstd(in, memory, r.ContentLength, limit, isByFetch(r.Header))
-	default:
-		body, err = readCompressed(in, coding, memory, limit, isByFetch(r.Header))
+	} else {
+		body, err = readCompressed(in, coding, memory, r.ContentLength, limit, isByFetch(r.Header))
 	}
 	if err != nil {
 		return nil, in.responseTo(err, limit)
@@ -131,9 +128,6 @@ func (in *wireReader) responseTo(err error, limit int64) *Error {
 	if errors.Is(err, errTooLarge) {
 		return tooLarge(limit)
 	}
-	if errors.Is(err, errNoRoomToDecode) {
-		return &Error{Status: http.StatusUnsupportedMediaType, Message: verdict.BadEncoding + "gzip, deflate, identity", Cause: err}
-	}
 	if e, ok := errors.AsType[*Error](in.err); ok { // the body is over a budget
 		return e
 	}
@@ -175,11 +169,10 @@ type bodyMemory struct {
 	*membudget.Reservation
 	ctx     context.Context // it ends with the request
 	maxWait time.Duration   // the body may still wait this long for memory
-	beside  int64           // bytes that the body will need beside its last buffer
 }
 
 func newBodyMemory(ctx context.Context, r *membudget.Reservation) *bodyMemory {
-	return &bodyMemory{Reservation: r, ctx: ctx, maxWait: maxMemoryWait}
+	return &bodyMemory{r, ctx, maxMemoryWait}
 }
 
 // reserve reserves n bytes of a body that will need rest more, as membudget.Reservation.Wait
@@ -229,7 +222,7 @@ func readAll(in io.Reader, memory *bodyMemory, declared, limit int64) ([]byte, e
 // grow copies a full buffer to a larger one.
 func grow(full []byte, memory *bodyMemory, declared, limit int64) ([]byte, error) {
 	capacity := nextCapacity(int64(len(full)), declared, limit)
-	if err := memory.reserve(capacity, memory.later(capacity, int64(cap(full)), declared)); err != nil {
+	if err := memory.reserve(capacity, laterMemory(capacity, int64(cap(full)), declared)); err != nil {
 		return nil, err
 	}
 	larger := append(make([]byte, 0, capacity), full...)
@@ -237,18 +230,14 @@ func grow(full []byte, memory *bodyMemory, declared, limit int64) ([]byte, error
 	return larger, nil
 }
 
-// later returns how many bytes a body of the declared length needs at most, besides a
+// laterMemory returns how many bytes a body of the declared length needs at most, besides a
 // buffer and the one before it. It returns 0 if the length is unknown.
-func (m *bodyMemory) later(buffer, previous, declared int64) int64 {
+func laterMemory(buffer, previous, declared int64) int64 {
 	last := declared + 1
-	if m == nil || buffer > last {
+	if buffer >= last {
 		return 0
 	}
-	beside := m.beside
-	if buffer < last {
-		beside = max(beside, last/2)
-	}
-	return max(last+beside-buffer-previous, 0)
+	return max(last+last/2-buffer-previous, 0)
 }
 
 // nextCapacity returns the capacity of the buffer that replaces a full one of size bytes.
@@ -279,19 +268,22 @@ func codingOf(h http.Header) (string, error) {
 	switch coding := strings.ToLower(strings.TrimSpace(strings.Join(h.Values("Content-Encoding"), ","))); coding {
 	case "", "identity":
 		return "", nil
-	case zstdcoding.Name, "gzip", "deflate":
+	case unbase64.Name, "gzip", "deflate":
 		return coding, nil
 	}
 	return "", &Error{
 		Status:  http.StatusUnsupportedMediaType,
-		Message: verdict.BadEncoding + "zstd, gzip, deflate, identity",
+		Message: verdict.BadEncoding + "gzip, deflate, identity",
 		Close:   true,
 	}
 }
 
-// inflate returns the text of a body in gzip or deflate.
+// inflate returns the text of a body in a coding of codingOf.
 func inflate(in io.Reader, coding string) (io.Reader, error) {
-	if coding == "gzip" {
+	switch coding {
+	case unbase64.Name:
+		return unbase64.NewReader(in), nil
+	case "gzip":
 		return gzip.NewReader(in)
 	}
 	return zlib.NewReader(in)
@@ -334,7 +326,7 @@ func (in *wireReader) chargeInflated(total int64) error {
 
 // readCompressed reads in to its end and returns the decompressed data, at most limit
 // bytes. With byFetch, the body may be decompressed already.
-func readCompressed(in *wireReader, coding string, memory *bodyMemory, limit int64, byFetch bool) ([]byte, error) {
+func readCompressed(in *wireReader, coding string, memory *bodyMemory, declared, limit int64, byFetch bool) ([]byte, error) {
 	if err := memory.reserve(footprint.Decompressor, 0); err != nil {
 		return nil, err
 	}
@@ -344,14 +336,18 @@ func readCompressed(in *wireReader, coding string, memory *bodyMemory, limit int
 	if err != nil {
 		return nil, err
 	}
-	if byFetch && first[0] == '{' { // neither gzip nor deflate can begin like a JSON object
+	if byFetch && first[0] == '{' { // no coding can begin like a JSON object
 		return readAll(compressed, memory, -1, limit)
 	}
 	plain, err := inflate(compressed, coding)
 	if err != nil {
 		return nil, err
 	}
-	body, err := readAll(&inflated{Reader: plain, in: in}, memory, -1, limit)
+	most := int64(-1)
+	if coding == unbase64.Name && declared >= 0 {
+		most = min(unbase64.MaxText(declared), limit)
+	}
+	body, err := readAll(&inflated{Reader: plain, in: in}, memory, most, limit)
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"compress/gzip"
 	"compress/zlib"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,14 +11,13 @@ import (
 	"net/http/httptest"
 	"runtime"
 	"strings"
-	"sync"
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/footprint"
-	"github.com/holdmail/holdmail/appliance/internal/network/zstdcoding"
+	"github.com/holdmail/holdmail/appliance/internal/network/unbase64"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
 	"github.com/holdmail/holdmail/appliance/internal/relay/request"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
@@ -52,7 +50,7 @@ func deflated(t testing.TB, text string) string {
 	return b.String()
 }
 
-func inZstd(text string) string { return string(zstdcoding.Append(nil, []byte(text))) }
+func unbased(text string) string { return string(unbase64.Append(nil, []byte(text))) }
 
 // incompressible returns n bytes of text that cannot be compressed much.
 func incompressible(n int) string {
@@ -99,15 +97,12 @@ func TestBody(t *testing.T) {
 		{"deflate one byte over", "deflate", deflated(t, over), "", 413},
 		{"deflate with trailing data", "deflate", deflated(t, "abc") + "tail", "", 400},
 		{"deflate cut short", "deflate", deflated(t, "abc")[:5], "", 400},
-		{"zstd", "zstd", inZstd("abc"), "abc", 0},
-		{"zstd of exactly the limit", "zstd", inZstd(exact), exact, 0},
-		{"zstd of noise", "zstd", inZstd(noise), noise, 0},
-		{"zstd one byte over", "zstd", inZstd(over), "", 413},
-		{"zstd bomb", "zstd", inZstd(strings.Repeat("a", 1<<24)), "", 413},
-		{"zstd bomb without a size", "zstd", "\x28\xb5\x2f\xfd\x00\x58" + strings.Repeat("\x02\x00\x10a", 1000) + "\x01\x00\x00", "", 413},
-		{"zstd cut short", "zstd", inZstd(noise)[:50], "", 400},
-		{"zstd with trailing data", "zstd", inZstd("abc") + "tail", "", 400},
-		{"JSON that is labelled as zstd", "zstd", `{"a":1}`, "", 400},
+		{"unbase64", "x-unbase64", unbased("abc"), "abc", 0},
+		{"unbase64 of exactly the limit", "x-unbase64", unbased(exact), exact, 0},
+		{"unbase64 of noise", "x-unbase64", unbased(noise), noise, 0},
+		{"unbase64 one byte over", "x-unbase64", unbased(over), "", 413},
+		{"unbase64 cut short", "x-unbase64", unbased(exact)[:50], "", 400},
+		{"JSON that is labelled as unbase64", "x-unbase64", `{"a":1}`, "", 400},
 		{"another encoding", "br", "abc", "", 415},
 		{"two encodings", "gzip, gzip", gzipped(t, gzipped(t, "abc")), "", 415},
 		{"byte order mark", "", "\uFEFF{}", "{}", 0},
@@ -279,59 +274,6 @@ func TestBodyReservesItsMemory(t *testing.T) {
 			})
 		})
 	}
-}
-
-// envelopeInZstd returns a coded text of so many bytes that shrinks as an envelope does.
-func envelopeInZstd(size int) string {
-	return inZstd(strings.Map(func(r rune) rune { return '0' + r%64 }, incompressible(size)))
-}
-
-// postInZstd reads a coded body of a declared size within a share of a budget.
-func postInZstd(ctx context.Context, budget *membudget.Budget, share quota.Limit, body io.Reader, size int, limit int64) error {
-	reservation := budget.Open(func() {}, share)
-	defer reservation.Close()
-	r := httptest.NewRequest("POST", "/", body)
-	r.ContentLength = int64(size)
-	r.Header.Set("Content-Encoding", "zstd")
-	_, err := api.Body(r.WithContext(request.NewContext(ctx, &request.Info{Memory: reservation})), limit)
-	return err
-}
-
-func TestABodyInZstdMustComePlainIfOnlyThatFitsTheMemory(t *testing.T) {
-	const limit = 2 << 20
-	for _, tt := range []struct {
-		size   int
-		memory int64
-		status int
-	}{{limit / 6 * 5, footprint.Body(limit), 0}, {limit, footprint.Body(limit), 415}, {limit, 2 * limit, 0}} {
-		coded, share := envelopeInZstd(tt.size), quota.Limit{Name: "ann", Max: membudget.MinLimit(tt.memory)}
-		err := postInZstd(t.Context(), membudget.NewBudget(membudget.MinTotal(share.Max)), share, strings.NewReader(coded), len(coded), limit)
-		checkStatus(t, err, tt.status)
-	}
-}
-
-// slowReader takes a millisecond for each 32 KiB.
-type slowReader struct{ io.Reader }
-
-func (r slowReader) Read(p []byte) (int, error) {
-	time.Sleep(time.Millisecond)
-	return r.Reader.Read(p[:min(len(p), 32<<10)])
-}
-
-// It cannot use package synctest, because the pooled decoders have channels.
-func TestBodiesInZstdDoNotBlockEachOther(t *testing.T) {
-	const limit = 1 << 20
-	coded, share := envelopeInZstd(700_000), quota.Limit{Name: "ann", Max: membudget.MinLimit(footprint.Body(limit))}
-	budget := membudget.NewBudget(membudget.MinTotal(share.Max))
-	var posts sync.WaitGroup
-	for range 4 {
-		posts.Go(func() {
-			if err := postInZstd(t.Context(), budget, share, slowReader{strings.NewReader(coded)}, len(coded), limit); err != nil {
-				t.Errorf("a body is refused: %v", err)
-			}
-		})
-	}
-	posts.Wait()
 }
 
 func TestABodyWaitsTenSecondsForMemory(t *testing.T) {

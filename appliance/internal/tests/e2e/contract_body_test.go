@@ -108,7 +108,7 @@ func TestDepositRefusesUnknownEncodings(t *testing.T) {
 	r := startSmallRelay(t)
 	w := newWallet(t)
 	packed := envelope(600, "encoded", w)
-	for _, encoding := range []string{"br", "compress", "gzip, gzip", "aes128gcm"} {
+	for _, encoding := range []string{"br", "zstd", "compress", "gzip, gzip", "aes128gcm"} {
 		a := upload(t, r, packed, encoded(encoding, bytes.Clone))
 		wantRefusal(t, a, http.StatusUnsupportedMediaType)
 	}

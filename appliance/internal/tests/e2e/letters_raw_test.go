@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/holdmail/holdmail/appliance/internal/network/zstdcoding"
+	"github.com/holdmail/holdmail/appliance/internal/network/unbase64"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/internal/tests/proxytest"
 	"github.com/holdmail/holdmail/storage/redis/redistest"
@@ -105,7 +105,7 @@ func TestAFileCostsItsOwnBytesOnTheWire(t *testing.T) {
 	}
 }
 
-func TestOnlyAClientThatAsksForZstdAloneGetsIt(t *testing.T) {
+func TestOnlyAClientThatNamesTheCodingGetsIt(t *testing.T) {
 	t.Parallel()
 	r, w := startRelay(t), newWallet(t)
 	for _, text := range []string{"first", "second"} {
@@ -114,19 +114,19 @@ func TestOnlyAClientThatAsksForZstdAloneGetsIt(t *testing.T) {
 		}
 	}
 	var plain []byte
-	for _, accepted := range []string{"identity", "gzip, deflate, br, zstd", "zstd"} {
+	for _, accepted := range []string{"identity", "gzip, deflate, br, zstd", "*", "x-unbase64"} {
 		req, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, r.URL+"/api/v1/messages/fetch", bytes.NewReader(w.proof(challenge(t, r))))
 		req.Header.Set("Accept-Encoding", accepted)
 		got := r.roundTrip(t, req)
 		text, coding := got.Body, got.Header.Get("Content-Encoding")
-		if coding == "zstd" {
-			text, _ = io.ReadAll(zstdcoding.NewReader(bytes.NewReader(text)))
+		if coding == unbase64.Name {
+			text, _ = io.ReadAll(unbase64.NewReader(bytes.NewReader(text)))
 		}
 		if plain == nil {
 			plain = text
 		}
-		if (coding == "zstd") != (accepted == "zstd") || len(text) < 200_000 || !bytes.Equal(text, plain) {
-			t.Errorf("for %q, the list has %d bytes in the coding %q; want the same %d, and zstd only if asked", accepted, len(text), coding, len(plain))
+		if (coding == unbase64.Name) != (accepted == unbase64.Name) || len(text) < 200_000 || !bytes.Equal(text, plain) {
+			t.Errorf("for %q, the list has %d bytes in the coding %q; want the same %d, and a coding only if asked", accepted, len(text), coding, len(plain))
 		}
 	}
 }

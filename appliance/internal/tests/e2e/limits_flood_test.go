@@ -16,8 +16,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/holdmail/holdmail/appliance/internal/network/zstdcoding"
 )
 
 const floodWave = time.Second
@@ -96,7 +94,6 @@ func (f *flood) waves(t testing.TB) []wave {
 		{"challenges", 100, get, 0},
 		{"many recipients", 50, post(packedType, toMany), 0},
 		{"gzip bombs", 200, post(packedType, bomb, "Content-Encoding: gzip"), 0},
-		{"zstd bombs", 200, post(packedType, zstdcoding.Append(nil, bytes.Repeat([]byte(" "), 1<<30/8)), "Content-Encoding: zstd"), 0},
 		{"gzip that fits", 200, post(packedType, fits, "Content-Encoding: gzip"), 0},
 		{"deep JSON", 100, post("application/json", deep), 0},
 		{"wide JSON", 100, post("application/json", wide), 0},

@@ -2,12 +2,12 @@ package didcrypt
 
 import (
 	"bytes"
-	"encoding/base64"
 	"errors"
 	"strings"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+	"github.com/segmentio/asm/base64"
 )
 
 // Anyone can write an envelope.
@@ -76,19 +76,20 @@ func (l *list[T]) readItem(in *jsontext.Decoder) error {
 // octets are bytes that JSON has in base64url.
 type octets []byte
 
-func (o octets) AppendText(b []byte) ([]byte, error) {
-	return base64.RawURLEncoding.AppendEncode(b, o), nil
-}
+func (o octets) MarshalText() ([]byte, error) { return []byte(toBase64(o)), nil }
 
-func (o *octets) UnmarshalText(text []byte) (err error) {
-	room := make([]byte, 0, base64.RawURLEncoding.DecodedLen(len(text))+maxTagBytes) // so that a ciphertext opens in place
-	*o, err = base64.RawURLEncoding.Strict().AppendDecode(room, bytes.TrimRight(text, "="))
+func (o *octets) UnmarshalText(text []byte) error {
+	room := make([]byte, strictBase64.DecodedLen(len(text))+maxTagBytes) // so that a ciphertext opens in place
+	n, err := strictBase64.Decode(room, bytes.TrimRight(text, "="))
+	*o = room[:n]
 	return err
 }
 
+var strictBase64 = base64.RawURLEncoding.Strict()
+
 // fromBase64 decodes base64url, with or without padding.
 func fromBase64(text string) ([]byte, error) {
-	return base64.RawURLEncoding.Strict().DecodeString(strings.TrimRight(text, "="))
+	return strictBase64.DecodeString(strings.TrimRight(text, "="))
 }
 
 func toBase64(b []byte) string { return base64.RawURLEncoding.EncodeToString(b) }

@@ -5,12 +5,12 @@ import (
 	"cmp"
 	"crypto/ecdh"
 	"crypto/sha256"
-	"encoding/base64"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
+	"github.com/segmentio/asm/base64"
 
 	"github.com/holdmail/holdmail/appliance/did"
 )
@@ -140,8 +140,11 @@ func (e jwe) encode() ([]byte, error) {
 		return nil, err
 	}
 	at := bytes.LastIndex(frame, []byte(name)) + len(name)
-	text := append(make([]byte, 0, len(frame)+base64.RawURLEncoding.EncodedLen(len(ciphertext))), frame[:at]...)
-	return append(base64.RawURLEncoding.AppendEncode(text, ciphertext), frame[at:]...), nil
+	end := at + base64.RawURLEncoding.EncodedLen(len(ciphertext))
+	text := make([]byte, end, end+len(frame)-at)
+	copy(text, frame[:at])
+	base64.RawURLEncoding.Encode(text[at:], ciphertext)
+	return append(text, frame[at:]...), nil
 }
 
 // recipientsHash returns the value of apv, which binds the list of recipients to the envelope.

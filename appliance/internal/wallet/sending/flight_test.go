@@ -132,21 +132,9 @@ func TestPartsAreRawAndCompressedOnlyIfTheOfferSaysSo(t *testing.T) {
 		u.offer = offer
 		wallettest.WantError(t, u.send(t, photo), "")
 		for _, q := range u.wantWhole(t, photo) {
-			if isCoded := q.Header.Get("Content-Encoding") == "zstd"; q.kind == 'p' && (q.isRaw != isNew || isCoded != isNew) {
+			if isCoded := q.Header.Get("Content-Encoding") == "x-unbase64"; q.kind == 'p' && (q.isRaw != isNew || isCoded != isNew) {
 				t.Errorf("with the offer %s, a part is raw: %t, and compressed: %t", offer, q.isRaw, isCoded)
 			}
-		}
-	}
-}
-
-func TestAnEnvelopeNearTheUploadLimitGoesPlain(t *testing.T) {
-	for limit, want := range map[string]string{"5500000": "", "7000000": "zstd"} {
-		u, photo := newUploading(t, 1), draftWith("look", photoBytes)
-		u.offer = strings.Replace(rawOffer, "5242880", limit, 1)
-		wallettest.WantError(t, u.send(t, photo), "")
-		requests := u.wantWhole(t, photo)
-		if got := requests[len(requests)-1].Header.Get("Content-Encoding"); len(requests) != 2 || got != want {
-			t.Errorf("at a limit of %s, the last of %d requests has the coding %q; want 2 and %q", limit, len(requests), got, want)
 		}
 	}
 }

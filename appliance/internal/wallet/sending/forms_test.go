@@ -19,7 +19,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/internal/network/zstdcoding"
+	"github.com/holdmail/holdmail/appliance/internal/network/unbase64"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
@@ -29,7 +29,7 @@ import (
 
 const (
 	roomyOffer = `{"uploadLimit":5242880,"room":268435456,"lifetime":604800}`
-	rawOffer   = `{"uploadLimit":5242880,"room":268435456,"lifetime":604800,"rawParts":true,"encodings":["zstd"]}`
+	rawOffer   = `{"uploadLimit":5242880,"room":268435456,"lifetime":604800,"rawParts":true,"encodings":["x-unbase64"]}`
 )
 
 var (
@@ -98,8 +98,8 @@ func (f *formRelay) refusesReceipt(r *http.Request) bool {
 
 func (f *formRelay) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body := io.Reader(r.Body)
-	if r.Header.Get("Content-Encoding") == zstdcoding.Name {
-		body = zstdcoding.NewReader(body)
+	if r.Header.Get("Content-Encoding") == unbase64.Name {
+		body = unbase64.NewReader(body)
 	}
 	envelope, err := io.ReadAll(body)
 	if err != nil {

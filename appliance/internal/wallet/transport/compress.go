@@ -4,35 +4,25 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/internal/network/idle"
-	"github.com/holdmail/holdmail/appliance/internal/network/zstdcoding"
+	"github.com/holdmail/holdmail/appliance/internal/network/unbase64"
 )
 
 // minCompressed is the size in bytes from which an envelope is worth compressing.
 const minCompressed = 64 << 10
 
-// maxInZstd returns the size of the largest envelope to compress. A relay holds both the body and its text, and is sure to have
-// memory only for one and a half times its upload limit.
-func (o Offer) maxInZstd() int64 {
-	if !slices.Contains(o.Encodings, zstdcoding.Name) {
-		return 0
-	}
-	return o.UploadLimit / 6 * 5
-}
-
 // postCompressed is post with the content coding of the offer. A proxy or a gateway before the relay may not pass that, so
 // a refused body goes again as it is. If that helps, all later ones do.
 func (l *Line) postCompressed(ctx context.Context, c call, envelope []byte, headers *headerTransport) call {
-	if len(envelope) < minCompressed || int64(len(envelope)) > l.maxInZstd.Load() {
+	if len(envelope) < minCompressed || !l.takesCoding.Load() {
 		return l.post(ctx, c, envelope, headers)
 	}
-	headers.coding = zstdcoding.Name
-	first := l.post(ctx, c, zstdcoding.Append(make([]byte, 0, len(envelope)/5*4), envelope), headers)
+	headers.coding = unbase64.Name
+	first := l.post(ctx, c, unbase64.Append(make([]byte, 0, len(envelope)/5*4), envelope), headers)
 	if first.err == nil {
-		l.hasTakenZstd.Store(true)
+		l.hasTakenCoding.Store(true)
 	}
 	if first.err == nil || ctx.Err() != nil || !l.mayBeForCoding(first) {
 		return first
@@ -40,7 +30,7 @@ func (l *Line) postCompressed(ctx context.Context, c call, envelope []byte, head
 	headers.coding = ""
 	second := l.post(ctx, c, envelope, headers)
 	if second.err == nil {
-		l.maxInZstd.Store(0)
+		l.takesCoding.Store(false)
 	}
 	second.unsent = false // the first body may have arrived
 	return second
@@ -50,7 +40,7 @@ func (l *Line) postCompressed(ctx context.Context, c call, envelope []byte, head
 func (l *Line) mayBeForCoding(c call) bool {
 	answer, hasAnswered := errors.AsType[*client.Error](c.err)
 	if !hasAnswered {
-		return !l.hasTakenZstd.Load() && !c.unsent && !errors.Is(c.err, idle.ErrTimeout)
+		return !l.hasTakenCoding.Load() && !c.unsent && !errors.Is(c.err, idle.ErrTimeout)
 	}
 	switch answer.Status {
 	case http.StatusBadRequest, http.StatusUnsupportedMediaType:
@@ -58,5 +48,5 @@ func (l *Line) mayBeForCoding(c call) bool {
 	case http.StatusRequestTimeout, http.StatusPreconditionFailed, http.StatusRequestEntityTooLarge, http.StatusTooManyRequests, http.StatusGatewayTimeout:
 		return false
 	}
-	return !l.hasTakenZstd.Load() && !answer.ByRelay
+	return !l.hasTakenCoding.Load() && !answer.ByRelay
 }

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,6 +21,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/network/idle"
 	"github.com/holdmail/holdmail/appliance/internal/network/retryafter"
+	"github.com/holdmail/holdmail/appliance/internal/network/unbase64"
 )
 
 const (
@@ -68,7 +70,7 @@ func (l *Line) Offer(ctx context.Context, to did.ID) (offer Offer, err error) {
 	if json.Unmarshal(text, &offer) != nil || offer.UploadLimit <= 0 {
 		return Offer{}, ErrNoOffer
 	}
-	l.maxInZstd.Store(offer.maxInZstd())
+	l.takesCoding.Store(slices.Contains(offer.Encodings, unbase64.Name))
 	return offer, nil
 }
 

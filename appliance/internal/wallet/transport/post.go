@@ -27,11 +27,11 @@ type Line struct {
 	sender   Sender
 	endpoint string
 
-	relay        *client.Client // nil before the first call
-	url          string         // to post to
-	hasConnected atomic.Bool    // during the last call
-	maxInZstd    atomic.Int64   // bytes of an envelope; 0 unless the offer names the coding, and no post has shown otherwise
-	hasTakenZstd atomic.Bool
+	relay          *client.Client // nil before the first call
+	url            string         // to post to
+	hasConnected   atomic.Bool    // during the last call
+	takesCoding    atomic.Bool    // the offer says so, and no post has shown otherwise
+	hasTakenCoding atomic.Bool
 }
 
 // LineTo returns a Line, which connects at its first call. The caller must call Close.

@@ -1,17 +1,17 @@
 package didcomm
 
 import (
-	"bytes"
 	"net/http"
+	"slices"
+	"strings"
 
-	"github.com/holdmail/holdmail/appliance/internal/network/zstdcoding"
+	"github.com/holdmail/holdmail/appliance/internal/network/unbase64"
 	"github.com/holdmail/holdmail/appliance/internal/relay/request"
 )
 
-// codedIfAsked returns the writer for a list. Only a client that accepts nothing but zstd has asked for it, because
-// browsers and libraries name it among others without their user's will.
+// codedIfAsked returns the writer for a list.
 func codedIfAsked(w http.ResponseWriter, r *http.Request) http.ResponseWriter {
-	if r.Header.Get("Accept-Encoding") != zstdcoding.Name {
+	if !strings.Contains(r.Header.Get("Accept-Encoding"), unbase64.Name) {
 		return w
 	}
 	return &codedList{ResponseWriter: w, reserve: request.Of(r).Memory.Reserve}
@@ -22,32 +22,23 @@ type codedList struct {
 	http.ResponseWriter
 	reserve  func(bytes int64) error
 	hasBegun bool
-	frame    []byte // nil if the list is not compressed
+	coded    []byte // nil if the list is not compressed
 }
 
 func (c *codedList) Write(text []byte) (written int, err error) {
-	const frameBytes = zstdcoding.FrameText + 1<<10 // a frame is hardly longer than its text
-	if !c.hasBegun && len(text) >= listBuffer && c.reserve(frameBytes) == nil {
-		c.Header().Set("Content-Encoding", zstdcoding.Name)
-		c.frame = make([]byte, frameBytes)
+	const codedBytes = listBuffer + 1<<10 // the frames of a text are hardly longer
+	if !c.hasBegun && len(text) >= listBuffer && c.reserve(codedBytes+unbase64.Memory) == nil {
+		c.Header().Set("Content-Encoding", unbase64.Name)
+		c.coded = make([]byte, codedBytes)
 	}
-	if c.hasBegun = true; c.frame == nil {
+	if c.hasBegun = true; c.coded == nil {
 		return c.ResponseWriter.Write(text)
 	}
-	for written < len(text) && err == nil {
-		next := nextFrame(text[written:])
-		_, err = c.ResponseWriter.Write(zstdcoding.Append(c.frame[:0], next))
-		written += len(next)
+	for piece := range slices.Chunk(text, listBuffer) {
+		if _, err := c.ResponseWriter.Write(unbase64.Append(c.coded[:0], piece)); err != nil {
+			return written, err
+		}
+		written += len(piece)
 	}
-	return written, err
-}
-
-// nextFrame returns the beginning of text, up to the next message. If two messages shared a frame, a sender who sees the
-// length of the response could test what the headers of other senders say. Within an envelope, all quotes are escaped.
-func nextFrame(text []byte) []byte {
-	text = text[:min(len(text), zstdcoding.FrameText)]
-	if i := bytes.Index(text[1:], []byte(itemStart)); i >= 0 {
-		return text[:1+i]
-	}
-	return text
+	return written, nil
 }

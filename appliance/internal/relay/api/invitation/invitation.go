@@ -19,7 +19,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
-	"github.com/holdmail/holdmail/appliance/internal/network/zstdcoding"
+	"github.com/holdmail/holdmail/appliance/internal/network/unbase64"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
 )
@@ -83,7 +83,7 @@ func (f Form) Serve(w http.ResponseWriter, r *http.Request) error {
 	return serveForm(w, r, offer{
 		To: party.ID, KeyID: key.ID, Key: key.Key.Bytes(), Endpoints: endpoints,
 		UploadLimit: f.UploadLimit, Room: f.roomFor(r.Context(), owner), Lifetime: f.Lifetime(owner).Seconds(),
-		RawParts: f.TakesRawParts != nil && f.TakesRawParts(r.Context(), owner), Encodings: []string{zstdcoding.Name, "gzip"},
+		RawParts: f.TakesRawParts != nil && f.TakesRawParts(r.Context(), owner), Encodings: []string{unbase64.Name, "gzip"},
 	})
 }
 
