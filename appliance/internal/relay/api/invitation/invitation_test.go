@@ -116,7 +116,7 @@ func TestTheOfferIsFrozen(t *testing.T) {
 		t.Fatalf("got a page of the type %q without an offer", page.Header().Get("Content-Type"))
 	}
 	text, _ := base64.StdEncoding.DecodeString(found[1])
-	for _, member := range []string{`"kid":"did:`, `"uploadLimit":2000,`, `"room":1000,`, `"lifetime":3600}`} {
+	for _, member := range []string{`"kid":"did:`, `"uploadLimit":2000,`, `"room":1000,`, `"lifetime":3600,`, `"rawParts":false,`, `"encodings":["x-unbase64","gzip"]`} {
 		if !strings.Contains(string(text), member) {
 			t.Errorf("the offer is %s, want %s", text, member)
 		}
