@@ -67,7 +67,13 @@ func (a *API) messages(r *http.Request, q query) iter.Seq2[storage.Message, erro
 	if q.peek || q.idsOnly {
 		ctx = mailbox.AsPeek(ctx)
 	}
-	messages := fetch(ctx, q.owner, q.page.after)
+	list := func(after string) iter.Seq2[storage.Message, error] { return fetch(ctx, q.owner, after) }
+	var messages iter.Seq2[storage.Message, error]
+	if q.rawParts && q.page.wait > 0 {
+		messages = a.withLaterParts(r, q, list)
+	} else {
+		messages = list(q.page.after)
+	}
 	if q.idsOnly || len(q.saved) > 0 {
 		messages = q.withoutBodies(messages)
 	}

@@ -40,6 +40,9 @@ func TestFetchReturnsTheRequestedPage(t *testing.T) {
 		{`,"limit":1`, `{"messages":[` + a + `],"more":true}`},
 		{`,"limit":2`, `{"messages":[` + a + `,` + b + `],"more":true}`},
 		{`,"limit":3`, `{"messages":[` + a + `,` + b + `,` + c + `],"more":false}`},
+		{`,"maxBytes":2`, `{"messages":[` + a + `,` + b + `],"more":true}`},
+		{`,"maxBytes":3`, `{"messages":[` + a + `,` + b + `,` + c + `],"more":false}`},
+		{`,"maxBytes":1,"saved":["` + id1 + `"]`, `{"messages":[` + listed(id1, "") + `,` + b + `],"more":true}`},
 		{`,"saved":[]`, `{"messages":[` + a + `,` + b + `,` + c + `]}`},
 		{`,"saved":["` + id3 + `","x",1,"` + id1 + `"]`, `{"messages":[` + listed(id1, "") + `,` + b + `,` + listed(id3, "") + `]}`},
 		{`,"limit":1000`, `{"messages":[` + a + `,` + b + `,` + c + `],"more":false}`},
@@ -191,6 +194,43 @@ func TestAFetchWaits(t *testing.T) {
 			t.Errorf("response %s, want %s", got, want)
 		}
 	})
+}
+
+func TestAListOfPartsGoesOnWithThoseThatArrive(t *testing.T) {
+	const asked = `,"wait":60,"rawParts":true`
+	partOf := func(size int) string {
+		return `{"protected":"eyJob2xkbWFpbF9wYXJ0Ijp0cnVlfQ","ciphertext":"` + strings.Repeat("A", size) + `"}`
+	}
+	part := partOf(64 << 10)
+	for name, tt := range map[string]struct {
+		members, first, second string
+		want                   int
+		took                   time.Duration
+	}{
+		"parts until a pause":   {asked, part, part, 2, 2 * time.Second},
+		"until their message":   {asked, part, "a", 2, time.Second},
+		"not after a message":   {asked, strings.Repeat("a", 64<<10), part, 1, 0},
+		"not after a small one": {asked, partOf(1), part, 1, 0},
+		"not for other wallets": {`,"wait":60`, part, part, 1, 0},
+		"not without a wait":    {`,"rawParts":true`, part, part, 1, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r, w, start := newRelay(""), httptest.NewRecorder(), time.Now()
+			r.store.messages = []storage.Message{message(id1, tt.first)}
+			took := make(chan time.Duration, 1)
+			go func() {
+				r.ServeHTTP(w, httptest.NewRequest("POST", fetchPath, strings.NewReader(signed(ann, "valid", "ann", tt.members))))
+				took <- time.Since(start)
+			}()
+			synctest.Wait()
+			r.store.messages = append(r.store.messages, message(id2, tt.second))
+			synctest.Wait()
+			ended := <-took
+			if got := strings.Count(w.Body.String(), `"received"`); got != tt.want || ended != tt.took {
+				t.Errorf("%s: got %d messages in %v, want %d in %v", name, got, ended, tt.want, tt.took)
+			}
+		})
+	}
 }
 
 func TestAFetchThatHasWaitedVerifiesItsProofAgain(t *testing.T) {
