@@ -25,10 +25,15 @@ func (f *formRelay) wantWhole(t *testing.T, d Draft) (requests []request) {
 	return requests
 }
 
+func indexOf(parts []outbox.Part, q request) int {
+	return slices.IndexFunc(parts, func(p outbox.Part) bool { return bytes.Equal(p.Digest, q.digest[:]) })
+}
+
 func TestFourPartsAreUnderWayAndNoMore(t *testing.T) {
 	u, d := newUploadingAtOnce(t, 1), album("hi", 20)
 	u.leaveUpload(t, d, 0)
-	var posts, running atomic.Int32
+	parts := u.retrier().entries()[0].Upload.Parts
+	var running atomic.Int32
 	var four sync.WaitGroup
 	four.Add(4)
 	u.answerWith(func(q request) answer {
@@ -36,10 +41,7 @@ func TestFourPartsAreUnderWayAndNoMore(t *testing.T) {
 			t.Errorf("%c is posted too early", q.kind)
 		}
 		defer running.Add(-1)
-		if q.kind != 'p' {
-			return answer{}
-		}
-		if n := posts.Add(1); n > 10 && n <= 14 { // none of these is answered before all have come
+		if i := indexOf(parts, q); i >= 10 && i < 14 { // none of these is answered before all have come
 			four.Done()
 			four.Wait()
 		}
@@ -54,7 +56,7 @@ func TestARefusalStopsTheOtherPosts(t *testing.T) {
 	u.leaveUpload(t, d, 0)
 	parts := u.retrier().entries()[0].Upload.Parts
 	u.answerWith(func(q request) answer {
-		switch i := slices.IndexFunc(parts, func(p outbox.Part) bool { return bytes.Equal(p.Digest, q.digest[:]) }); {
+		switch i := indexOf(parts, q); {
 		case i > 8:
 			<-q.Context().Done()
 			fallthrough
