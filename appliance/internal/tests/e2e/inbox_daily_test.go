@@ -139,7 +139,7 @@ func checkInboxZIP(t *testing.T, b *tab) {
 
 func checkInboxLongFetch(t *testing.T, b *tab) {
 	r, ann, ben := annAndBen(t)
-	for _, text := range []string{"first", "second", "third"} { // each envelope has 1.2 MiB, and each response ends within the second
+	for _, text := range []string{"first", "second", "third"} { // each envelope has 1.2 MiB, and each response ends before the second
 		ben.must(t, "send", "Ann", text, "--attach", savedAs(t, "photo", noiseOf(700_000)))
 	}
 	proxy, next := proxytest.To(r.URL), make(chan struct{})
@@ -154,9 +154,9 @@ func checkInboxLongFetch(t *testing.T, b *tab) {
 	defer finish()
 	link, _ := ann.inbox(t, "--max-answer", "2mb", "--relay", slow.URL)
 	b.do(t, "open", link)
-	b.sees(t, "header", "Fetching… 2.0 MiB")
+	b.sees(t, "header", "Fetching… 1.2 MiB")
 	next <- struct{}{}
-	b.sees(t, "header", "Fetching… 4.0 MiB")
+	b.sees(t, "header", "Fetching… 2.4 MiB")
 	finish()
 	b.sees(t, "header", "Last fetched")
 	b.finds(t, "document.getElementById('received').innerText", "")
