@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
+	"github.com/holdmail/holdmail/appliance/internal/base/heappace"
 	"github.com/holdmail/holdmail/appliance/internal/base/orphans"
 	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
@@ -132,6 +133,8 @@ func (c Pull) Run(ctx context.Context) error {
 	p.Once, p.Only, p.TryFor = c.Once, c.only, time.Duration(c.TryFor)
 	if c.Offline {
 		p.Relay = nil
+	} else { // the heap is so small that Go would collect it after every few deliveries
+		heappace.Pace{Percent: 100, ExtraBytes: 1 << 20}.Keep(ctx)
 	}
 	report := c.report(computer, p, log)
 	p.Hooks = func() ([]pull.Hook, error) {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 )
@@ -27,7 +28,7 @@ func (s Settings) ExactVersion() string {
 	return fmt.Sprintf("%s, build %08x", v, sum)
 }
 
-func programChecksum() (uint32, error) {
+var programChecksum = sync.OnceValues(func() (uint32, error) {
 	path, err := os.Executable()
 	if err != nil {
 		return 0, err
@@ -40,4 +41,4 @@ func programChecksum() (uint32, error) {
 	sum := crc32.NewIEEE()
 	_, err = io.Copy(sum, f)
 	return sum.Sum32(), err
-}
+})
