@@ -207,8 +207,8 @@ func TestAListOfPartsGoesOnWithThoseThatArrive(t *testing.T) {
 		want                   int
 		took                   time.Duration
 	}{
-		"parts until a pause":   {asked, part, part, 2, 2 * time.Second},
-		"until their message":   {asked, part, "a", 2, time.Second},
+		"parts until a pause":   {asked, part, part, 2, time.Second},
+		"until their message":   {asked, part, "a", 2, 0},
 		"not after a message":   {asked, strings.Repeat("a", 64<<10), part, 1, 0},
 		"not after a small one": {asked, partOf(1), part, 1, 0},
 		"not for other wallets": {`,"wait":60`, part, part, 1, 0},
@@ -224,7 +224,7 @@ func TestAListOfPartsGoesOnWithThoseThatArrive(t *testing.T) {
 			}()
 			synctest.Wait()
 			r.store.messages = append(r.store.messages, message(id2, tt.second))
-			synctest.Wait()
+			r.call(t, "POST", "/api/v1/messages", envelope) // it wakes the fetch
 			ended := <-took
 			if got := strings.Count(w.Body.String(), `"received"`); got != tt.want || ended != tt.took {
 				t.Errorf("%s: got %d messages in %v, want %d in %v", name, got, ended, tt.want, tt.took)
