@@ -52,7 +52,7 @@ func (c *Client) open(ctx context.Context, r request) (*answer, error) {
 	}
 	if res.StatusCode != http.StatusOK {
 		defer a.Close()
-		return nil, readError(res, a.text)
+		return nil, readError(res)
 	}
 	return a, nil
 }

@@ -91,8 +91,8 @@ func Temporary(err error) bool {
 
 // readError reads an answer with a status other than 200. Its body is {"error": "…"},
 // or {"ready": false, "reason": "…"} from /health.
-func readError(res *http.Response, text io.Reader) *Error {
-	body, _ := io.ReadAll(io.LimitReader(text, maxError)) // the status stands if the body breaks off
+func readError(res *http.Response) *Error {
+	body, _ := io.ReadAll(io.LimitReader(res.Body, maxError)) // the status stands if the body breaks off
 	return errorOf(res, body)
 }
 

@@ -1,13 +1,11 @@
 package client
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"math"
-	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
 )
@@ -100,22 +98,17 @@ func (r *jsonReader) value(v any) error {
 // longString reads a string of up to max bytes, as it is written. A longer one is ErrTooLong.
 func (r *jsonReader) longString(max int64) (string, error) {
 	r.limit(max)
-	quoted, err := r.decoder.ReadValue()
+	token, err := r.decoder.ReadToken()
 	if errors.Is(err, errTooLong) {
 		return "", fmt.Errorf("%w: %d bytes", ErrTooLong, max)
 	}
 	if err != nil {
 		return "", decodeError(err)
 	}
-	if quoted.Kind() != jsontext.KindString {
+	if token.Kind() != jsontext.KindString {
 		return "", errSyntax
 	}
-	// An envelope usually has no escapes but those of its quotes, and the library would read it byte by byte once more.
-	if inner := quoted[1 : len(quoted)-1]; bytes.Count(inner, []byte(`\`)) == bytes.Count(inner, []byte(`\"`)) {
-		return strings.ReplaceAll(string(inner), `\"`, `"`), nil
-	}
-	text, err := jsontext.AppendUnquote(nil, quoted)
-	return string(text), decodeError(err)
+	return token.String(), nil
 }
 
 func (r *jsonReader) skip() error {

@@ -238,8 +238,6 @@ const (
 	// listMemory is the memory that a list needs at the same time, in bytes: the buffer,
 	// and a part of a message from the store.
 	listMemory = 2 * listBuffer
-	// itemStart begins each message of a list.
-	itemStart = `{"id":"`
 	// receivedFormat is ISO 8601 with milliseconds. In UTC, the zone is "Z".
 	receivedFormat = "2006-01-02T15:04:05.000Z07:00"
 )
@@ -330,7 +328,7 @@ func (i *listItem) start() {
 	}
 	i.started = true
 	i.out.WriteString(i.prefix)
-	i.out.WriteString(itemStart)
+	i.out.WriteString(`{"id":"`)
 	i.out.WriteString(i.message.ID)
 	i.out.WriteString(`","message":"`)
 }
