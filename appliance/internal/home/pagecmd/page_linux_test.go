@@ -171,7 +171,7 @@ func TestThePageKeepsItsPlaceAndSaysWhatIsGoingOn(t *testing.T) {
 	failFor("events")
 	top := b.eval("(rowOf(1).scrollIntoView(), scrollY)")
 	b.click("#row-1")
-	b.sees("#replayed", "holdmail hook page has ended, or does not answer")
+	b.sees("#replayed", "run holdmail hook page for a new one")
 	failFor("nothing")
 	b.sees("#lines", "first")
 	if got := b.eval("[scrollY, byID('title').getBoundingClientRect().top > 0, byID('replayed').textContent].join()"); got != top+",true," {

@@ -54,6 +54,14 @@ async function call(method, path, secret) {
   return response.json();
 }
 
+/**
+ * Returns what a page says when its server is silent. The page cannot tell a restart from a broken tunnel.
+ * @param {string} command prints a new link
+ */
+function lostLink(command) {
+  return `This page has lost its connection. Its link ends with a restart: run ${command} for a new one. If you use ssh, check that it is still connected.`;
+}
+
 /** @type {string | null} */
 let startedSession = null;
 

@@ -204,10 +204,10 @@ func TestTheBrowserShowsAHintAsNoProblem(t *testing.T) {
 	}
 }
 
-func TestTheBrowserSaysThatTheRelayDoesNotAnswer(t *testing.T) {
+func TestTheBrowserSaysThatItsFiguresAreOld(t *testing.T) {
 	t.Parallel()
 	link := serveWith(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
-	if got := chromium(t, link); !strings.Contains(got, `>1 thing to do</h2><ol id="findings"><li><strong>the relay does not answer<`) {
+	if got := chromium(t, link); !strings.Contains(got, `>1 thing to do</h2><ol id="findings"><li><strong>the figures below are old</strong><span>This page has lost its connection.`) {
 		t.Error("the page does not say that the relay is gone")
 	}
 }
