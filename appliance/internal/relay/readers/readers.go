@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/storage"
@@ -25,8 +26,22 @@ const (
 
 // Book keeps the mailboxes in the rows of a store, which relays may share. It is safe for concurrent use.
 type Book struct {
-	Rows     storage.Rows
-	IsListed func(owner did.ID) bool
+	Rows storage.Rows
+	// Lists reports whether an owner is on the list of owners. It is nil if there is no list.
+	Lists func(owner did.ID) bool
+	// IsOnLoopback reports whether an owner who is not on the list can have a form all the same.
+	IsOnLoopback func(owner did.ID) bool
+}
+
+func (b Book) isListed(owner did.ID) bool { return b.Lists != nil && b.Lists(owner) }
+
+// NoteFetch is like Note, and spares the store the mailboxes that can have no form.
+func (b Book) NoteFetch(ctx context.Context, owner did.ID, takesRawParts bool) {
+	if !b.isListed(owner) && !strings.HasPrefix(string(owner), "did:peer:") {
+		return
+	}
+	takesRawParts = takesRawParts && (b.isListed(owner) || b.IsOnLoopback(owner))
+	b.Note(ctx, owner, takesRawParts) // after a failure, the next fetch tries again
 }
 
 // TakesRawParts reports whether the last call of Note for the owner has said so. After an error it reports false.
@@ -72,7 +87,7 @@ func hashesIn(row []byte) [][]byte { return slices.Collect(slices.Chunk(row, has
 // placeOf returns the key of an owner's row, and its hash.
 func (b Book) placeOf(owner did.ID) (key string, hash ownerHash) {
 	sum := sha256.Sum256([]byte(owner))
-	if b.IsListed(owner) {
+	if b.isListed(owner) {
 		return fmt.Sprint("#readers/", sum[hashBytes]%listedRows), sum[:hashBytes]
 	}
 	return "#readers/unlisted", sum[:hashBytes]

@@ -34,7 +34,7 @@ func newBook(t *testing.T) (Book, *countedRows) {
 	}
 	t.Cleanup(func() { s.Close() })
 	rows := &countedRows{Rows: s.Rows()}
-	return Book{Rows: rows, IsListed: func(owner did.ID) bool { return owner == ann }}, rows
+	return Book{Rows: rows, Lists: func(owner did.ID) bool { return owner == ann }}, rows
 }
 
 func TestTheLastFetchCountsAndOnlyAChangeIsWritten(t *testing.T) {

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"iter"
-	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
@@ -32,19 +31,14 @@ func (a *Appliance) form() api.Handler {
 }
 
 func (a *Appliance) readers() readers.Book {
-	return readers.Book{Rows: a.stores.Rows, IsListed: a.isListed}
+	book := readers.Book{Rows: a.stores.Rows, IsOnLoopback: invitation.IsOnLoopback}
+	if a.owners != nil {
+		book.Lists = a.owners.Names
+	}
+	return book
 }
 
 func (a *Appliance) isListed(owner did.ID) bool { return a.owners != nil && a.owners.Names(owner) }
-
-// noteReader records what a reader takes. It spares the store the mailboxes that can have no form.
-func (a *Appliance) noteReader(ctx context.Context, owner did.ID, takesRawParts bool) {
-	if !a.isListed(owner) && !strings.HasPrefix(string(owner), "did:peer:") {
-		return
-	}
-	takesRawParts = takesRawParts && (a.isListed(owner) || invitation.IsOnLoopback(owner))
-	a.readers().Note(ctx, owner, takesRawParts) // after a failure, the next fetch tries again
-}
 
 // roomOfSender returns a function for the bytes that one sender may leave in the mailbox of an owner.
 func (a *Appliance) roomOfSender() func(owner did.ID) int64 {
