@@ -173,8 +173,8 @@ func checkFormDrops(t *testing.T, b *tab) {
 
 func checkFormPhotoAdvice(t *testing.T, b *tab) {
 	b.write(t, newFormSite(t).link, "", savedAs(t, "garden.HEIC", noiseOf(3_500_000)), savedAs(t, "a.jpg", phonePhoto(t, 1600, 1200)))
-	b.sees(t, "#size.over + div", "Make photos smaller")
-	b.click(t, "#shrink", "garden.HEIC", "screenshot")
+	b.wantNoShrinking(t, 2)
+	b.sees(t, "#size.over", "screenshot")
 	b.click(t, "#send", "too large", "screenshot")
 	b.sees(t, "fieldset", "where it was taken")
 	b.do(t, "choose", savedAs(t, "video", noiseOf(3_500_000)))

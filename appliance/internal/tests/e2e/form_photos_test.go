@@ -100,7 +100,7 @@ func checkFormOriginals(t *testing.T, b *tab) {
 	if err := png.Encode(&transparent, grainy(800, 800, color.NRGBA{}, skyBlue)); err != nil {
 		t.Fatal(err)
 	}
-	s, photo, damaged := newFormSite(t), phonePhoto(t, 1600, 1200), noiseOf(600_000)
+	s, photo, damaged := newFormSite(t), phonePhoto(t, 1600, 1200), damagedPhoto(600_000)
 	b.write(t, s.link, "unasked", savedAs(t, "a.jpg", photo))
 	b.sees(t, "form", "Make photos smaller")
 	b.click(t, "#send", "Sent")

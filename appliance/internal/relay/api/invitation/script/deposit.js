@@ -1,6 +1,6 @@
 // Posts an envelope to the relay, and says what the response means for the sender.
-/* global ENVELOPE_TYPE */
-/* exported deposit, pageAnswers, currentOffer */
+/* global ENVELOPE_TYPE, startClock */
+/* exported deposit, findOutage, pageAnswers, currentOffer, isRequestOpen */
 'use strict';
 
 /**
@@ -29,6 +29,7 @@ const SLOW_BYTES_PER_MS = 10;
 
 const MIN_PAUSE_MS = 20_000; // each refusal wastes the upload of an envelope
 const PROBE_MS = 15_000;
+const REPORT_LAG_MS = 500; // a browser reports the progress of an upload several times in this time
 const RECEIPT_HEADER = 'Holdmail-Receipt';
 
 const NO_ROOM = 'The server has no room for more mail. Tell the person who gave you the link, and then try again.';
@@ -38,6 +39,23 @@ const ADVICE_FOR_ROOM = new Map([
   ['the disk is full', NO_ROOM],
   ['the memory of the database is full', NO_ROOM],
 ]);
+/** The errors with which the relay turns an envelope away before it has read it, although their status is 503. */
+const BUSY = ['no memory for this now', 'too slow while memory is short'];
+
+let openRequests = 0;
+
+function isRequestOpen() {
+  return openRequests > 0;
+}
+
+/** Returns a request for JSON, which the caller must send. */
+function newRequest() {
+  const request = new XMLHttpRequest(); // fetch does not report the progress of an upload
+  request.responseType = 'json';
+  openRequests++;
+  request.addEventListener('loadend', () => openRequests--);
+  return request;
+}
 
 /**
  * Makes one try at the page's own URL.
@@ -49,7 +67,7 @@ const ADVICE_FOR_ROOM = new Map([
 async function deposit(body, { receipts, onProgress, signal }, coding) {
   if (signal.aborted) return { result: 'refused', advice: 'You have stopped.' };
   return new Promise((resolve) => {
-    const request = new XMLHttpRequest(); // fetch does not report the progress of an upload
+    const request = newRequest();
     let isAborted = false;
     const abort = () => {
       isAborted = true;
@@ -60,6 +78,7 @@ async function deposit(body, { receipts, onProgress, signal }, coding) {
     let movedAt = Date.now();
     const running = new AbortController(); // removes the listeners, which would keep each envelope in memory
     const listening = { signal: running.signal };
+    const isUnfinished = watchUpload(request, body.length, running.signal);
     signal.addEventListener('abort', abort, listening);
     // A connection may never report its end if the network has changed, or the page was out of sight.
     addEventListener('offline', abort, listening);
@@ -76,16 +95,47 @@ async function deposit(body, { receipts, onProgress, signal }, coding) {
     request.addEventListener('loadend', () => {
       clearTimeout(timer);
       running.abort();
-      resolve(signal.aborted ? { result: 'unknown', advice: 'You have stopped before the mailbox confirmed it.' } : outcomeOfRequest(request, isAborted));
+      /** @type {Outcome} */
+      const outcome = signal.aborted ? { result: 'unknown', advice: 'You have stopped before the mailbox confirmed it.' } : outcomeOfRequest(request, isAborted);
+      resolve(outcome.result === 'unknown' && isUnfinished() ? { ...outcome, result: 'refused' } : outcome);
     });
     request.open('POST', location.origin + location.pathname);
-    request.responseType = 'json';
     request.setRequestHeader('Content-Type', ENVELOPE_TYPE);
     request.setRequestHeader('Accept', 'application/json');
     if (coding) request.setRequestHeader('Content-Encoding', coding);
     if (receipts.length > 0) request.setRequestHeader(RECEIPT_HEADER, receipts.join());
     request.send(body);
   });
+}
+
+/**
+ * Returns a function that reports whether the end of a body cannot have left yet. Bytes may have left since the last
+ * report. A page that is out of sight may miss reports, and so may a request that the browser repeats by itself.
+ * @param {XMLHttpRequest} request
+ * @param {number} bytes of the body
+ * @param {AbortSignal} signal ends the watch
+ */
+function watchUpload(request, bytes, signal) {
+  const elapsed = startClock();
+  let sent = 0;
+  let wasHidden = document.hidden;
+  document.addEventListener('visibilitychange', () => { wasHidden = true; }, { signal });
+  request.upload.addEventListener('progress', ({ loaded }) => { sent = Math.max(sent, loaded); });
+  return () => {
+    const unreported = sent * REPORT_LAG_MS / elapsed();
+    return sent > 0 && !wasHidden && sent + unreported < bytes;
+  };
+}
+
+/**
+ * Returns a refusal if no request reaches the relay. After a post, the same failures would leave open whether it has arrived.
+ * @param {AbortSignal} signal
+ * @returns {Promise<Outcome | undefined>}
+ */
+async function findOutage(signal) {
+  const { status = 0, response } = await getPage('application/json', signal, SILENCE_MS) ?? {};
+  const isByProxy = status >= 500 && typeof response?.error !== 'string';
+  return status === 0 || isByProxy ? { ...outcomeOf(status, {}), result: 'refused' } : undefined;
 }
 
 /**
@@ -112,15 +162,14 @@ async function currentOffer(signal) {
  * @param {AbortSignal} signal
  * @returns {Promise<XMLHttpRequest | undefined>}
  */
-async function getPage(accept, signal) {
+async function getPage(accept, signal, timeoutMS = PROBE_MS) {
   if (signal.aborted) return undefined;
   return new Promise((resolve) => {
-    const request = new XMLHttpRequest();
+    const request = newRequest();
     signal.addEventListener('abort', () => request.abort());
     request.addEventListener('loadend', () => resolve(request));
     request.open('GET', location.href);
-    request.timeout = PROBE_MS;
-    request.responseType = 'json';
+    request.timeout = timeoutMS;
     request.setRequestHeader('Accept', accept);
     request.setRequestHeader('Cache-Control', 'no-cache');
     request.send();
@@ -174,6 +223,7 @@ function outcomeOf(status, { ids, error }) {
   }
   const adviceForRoom = ADVICE_FOR_ROOM.get(String(error));
   if (adviceForRoom) return { result: 'refused', advice: adviceForRoom }; // this lasts until somebody makes room, whatever Retry-After says
+  if (BUSY.includes(String(error))) return refusalWith(429);
   if (status >= 400 && status < 500) return refusalWith(status);
 
   const later = 'Try again later, and if that fails, tell the person who gave you the link.';

@@ -1,5 +1,5 @@
 // Runs the form. The draft exists only in the memory of this page.
-/* global seal, fromBase64, toBase64, Transfer, messageLimit, sizeOf, whileAwake, isPhoto, isCanvasFaithful, shrink */
+/* global seal, fromBase64, toBase64, Transfer, messageLimit, sizeOf, whileAwake, shrink, findShrinkable, planShrinking, Waiting, guardDoubleTaps */
 /* global keepReadable, closeAllBut, readableFile, UnreadableFile, takeDropsAndPastes, checkPosition, positionsChecked, fileToSend, positionNoteOf */
 'use strict';
 
@@ -41,7 +41,6 @@ const ui = {
 const offer = JSON.parse(new TextDecoder().decode(fromBase64(ui.writing.dataset.offer ?? '')));
 
 const MAX_FILES = 100; // "holdmail read" saves no more unless it is asked to
-const PHOTO_BYTES = Math.min(500_000, 0.9 * messageLimit(offer)); // by default, five fit into a message, and into a sender's share
 const SEND = ui.send.textContent;
 const SCREENSHOT = 'Replace each large photo with a screenshot of it';
 
@@ -68,6 +67,7 @@ async function start() {
   });
   takeDropsAndPastes(takeChoice, () => ui.draft.disabled);
   ui.shrink.addEventListener('click', () => whileLocked(shrinkPhotos));
+  guardDoubleTaps(ui.send, ui.stop, ui.shrink);
   addEventListener('beforeunload', (event) => {
     if (!isEmpty()) event.preventDefault();
   });
@@ -124,9 +124,8 @@ function draftBytes() {
 
 function draftChanged() {
   ui.empty.textContent = ui.refused.textContent = '';
-  if (!transfer) { // the advice after a failed attempt stays while the sender follows it
-    ui.status.replaceChildren();
-  }
+  const isAdvice = transfer && ui.status.className === 'bad'; // after a failed attempt, it stays while the sender follows it
+  if (!isAdvice) ui.status.replaceChildren();
   showHints();
 }
 
@@ -154,12 +153,8 @@ async function addFiles(files) {
   ui.attachments.append(...added.map(rowOf)); // the other rows stay, because one may have the focus
   for (const attachment of added) checkPosition(attachment).then(() => showPosition(attachment));
   draftChanged();
-  const large = added.filter(({ file }) => isPhoto(file) && file.size > PHOTO_BYTES);
-  if (large.length > 0) {
-    const canShrink = await isCanvasFaithful();
-    for (const attachment of large) attachment.canShrink = canShrink;
-    showHints();
-  }
+  await findShrinkable(added, messageLimit(offer));
+  showHints();
 }
 
 /** Reports whether the draft is too large because of photos that cannot be shrunk. */
@@ -168,16 +163,16 @@ function needsScreenshot() {
   return excess > 0 && excess < attachments.reduce((sum, { canShrink, file }) => sum + (canShrink === false ? file.size : 0), 0);
 }
 
-function largePhotos() {
-  return attachments.filter(({ canShrink, file, original }) => canShrink && file === original);
+function shrinkingPlan() {
+  return planShrinking(attachments, draftBytes(), messageLimit(offer));
 }
 
 async function shrinkPhotos() {
-  const photos = largePhotos();
+  const { photos, copyBytes } = shrinkingPlan();
   for (const [i, photo] of photos.entries()) {
     showStatus('', `Making photo ${i + 1} of ${photos.length} smaller…`);
     try {
-      const copy = await shrink(await readableFile(photo.original), PHOTO_BYTES);
+      const copy = await shrink(await readableFile(photo.original), copyBytes);
       photo.preview = `data:image/jpeg;base64,${toBase64(await copy.arrayBuffer())}`;
       photo.file = copy;
     } catch {
@@ -186,8 +181,8 @@ async function shrinkPhotos() {
     showAttachments();
   }
   const unchanged = photos.filter(({ canShrink }) => !canShrink).map(({ file }) => file);
-  if (unchanged.length > 0) {
-    showStatus('bad', 'This browser cannot make every photo smaller', 'Left unchanged: ', namesOf(...unchanged), needsScreenshot() ? `. ${SCREENSHOT}.` : '');
+  if (unchanged.length > 0) { // otherwise the plan has made the draft fit
+    showStatus('bad', 'This browser cannot make every photo smaller', 'Left unchanged: ', namesOf(...unchanged), `. ${findFlaw('The message is still')}`);
   } else {
     showStatus('', 'The photos are smaller now', 'Check them before you send; you can zoom in. Your originals have not changed.');
   }
@@ -224,15 +219,13 @@ async function whileLocked(work) {
 }
 
 async function send() {
-  await positionsChecked();
-  const flaw = findFlaw();
+  const flaw = findFlaw('It is');
   if (flaw) {
     showStatus('bad', refusalTitle(), flaw);
     return;
   }
-  const draft = currentDraft();
   const current = transfer ??= new Transfer(offer);
-  const { result, advice } = await whileAwake(() => upload(current, draft));
+  const { result, advice } = await whileAwake(() => upload(current));
   if (result === 'stored') {
     transfer = undefined;
     attachments = [];
@@ -240,7 +233,7 @@ async function send() {
     showAttachments();
     showStatus('good', 'Sent', advice);
   } else {
-    showStatus('bad', result === 'unknown' ? 'Your message may have arrived' : refusalTitle(), `${advice} ${outlookOf(current, draft)}`);
+    showStatus('bad', result === 'unknown' ? 'Your message may have arrived' : refusalTitle(), `${advice} ${outlookOf(current, currentDraft())}`);
   }
 }
 
@@ -248,12 +241,15 @@ function refusalTitle() {
   return transfer?.anyMayHaveArrived ? 'An earlier attempt may have arrived, but this one did not' : 'Your message did not get through';
 }
 
-/** Returns what the sender must change before the draft can be sent, or ''. */
-function findFlaw() {
+/**
+ * Returns what the sender must change before the draft can be sent, or ''.
+ * @param {string} opening the words before "too large"
+ */
+function findFlaw(opening) {
   if (draftBytes() <= messageLimit(offer)) return '';
   const otherwise = needsScreenshot() ? SCREENSHOT : 'Choose smaller files';
-  const remedy = largePhotos().length > 0 ? 'Make the photos smaller' : otherwise;
-  return `It is too large: the limit for one message is ${formatLimit()}. ${remedy}, or send some files in another message.`;
+  const remedy = shrinkingPlan().photos.length > 0 ? 'Make the photos smaller' : otherwise;
+  return `${opening} too large: the limit for one message is ${formatLimit()}. ${remedy}, or send some files in another message.`;
 }
 
 /**
@@ -271,19 +267,24 @@ function outlookOf(failed, draft) {
 /**
  * Makes one attempt, with a progress bar and a button that stops it.
  * @param {Transfer} current
- * @param {Draft} draft
  */
-async function upload(current, draft) {
+async function upload(current) {
   const stopper = new AbortController();
   ui.stop.onclick = () => {
     ui.send.focus();
     stopper.abort();
   };
   ui.upload.hidden = ui.stop.hidden = false;
-  showSending('');
+  const waiting = new Waiting(showSending);
+  const onProgress = (/** @type {number} */ fraction) => {
+    showProgress(fraction);
+    waiting.setProgress(fraction);
+  };
   try {
-    return await current.send(draft, { signal: stopper.signal, onProgress: showProgress, onWait: showSending });
+    await positionsChecked();
+    return await current.send(currentDraft(), { signal: stopper.signal, onProgress, onWait: (obstacle) => waiting.setObstacle(obstacle) });
   } finally {
+    waiting.close();
     ui.stop.hidden = true;
     showHints(); // the limit may have changed
   }
@@ -326,14 +327,14 @@ function showHints() {
   const isOver = bytes > messageLimit(offer);
   let text = `One message can have up to ${formatLimit()}.`;
   if (isOver) {
-    text += ` This one is too large, with ${formatSize(bytes, Math.ceil)}.`;
+    text += ` This one is too large, with ${formatSize(bytes)}.`;
     if (needsScreenshot()) text += ` ${SCREENSHOT}.`;
   } else if (attachments.length > 0) {
     text += ` This one has ${formatSize(bytes)}.`;
   }
   if (ui.size.textContent !== text) ui.size.textContent = text; // a screen reader announces each assignment
   ui.size.classList.toggle('over', isOver);
-  ui.shrinking.hidden = largePhotos().length === 0;
+  ui.shrinking.hidden = shrinkingPlan().photos.length === 0;
   showNextAttempt();
 }
 
@@ -409,11 +410,15 @@ function about(name, element) {
 }
 
 function formatLimit() {
-  return formatSize(messageLimit(offer), Math.floor);
+  return formatSize(messageLimit(offer));
 }
 
-/** @param {number} bytes */
-function formatSize(bytes, round = Math.round) {
+/**
+ * Rounds away from the limit, so that a size looks larger than the limit only if it is, and then always.
+ * @param {number} bytes
+ */
+function formatSize(bytes) {
+  const round = bytes > messageLimit(offer) ? Math.ceil : Math.floor;
   return bytes < 1e6 ? `${Math.max(Math.sign(bytes), round(bytes / 1e3))} kB` : `${round(bytes / 1e5) / 10} MB`;
 }
 

@@ -1,5 +1,5 @@
 // Repeats the deposit of one envelope for as long as it may still pass.
-/* global pageAnswers */
+/* global findOutage, pageAnswers */
 /* exported depositPatiently */
 'use strict';
 
@@ -11,6 +11,7 @@
  *
  * @typedef {object} Guards
  * @property {boolean} isLarge a proxy may cut the envelope off for its size
+ * @property {boolean} [avoidsDoubt] no post begins during an outage, until one may have arrived
  * @property {() => boolean} isTooLate
  * @property {string[]} receipts of the parts that the envelope follows
  * @property {Promise<void>} [turn] resolves once the earlier parts have ended. Only the first try begins before that.
@@ -26,7 +27,7 @@ const MAX_CUTS = 2; // one may be a change of networks
 const TOO_LATE = { result: 'refused', advice: 'The upload has taken so long that its beginning may expire. Use a faster connection, or smaller files.' };
 /** @type {Outcome} */
 const CUT_OFF = {
-  result: 'unknown',
+  result: 'refused',
   advice: 'The server answers, but has broken the upload off twice, so it may be too large for the server. Try again, perhaps with less in one message.',
   isOverProxyLimit: true,
 };
@@ -39,14 +40,14 @@ const CUT_OFF = {
  * @param {Guards} guards
  * @returns {Promise<Outcome>}
  */
-async function depositPatiently(deposit, { signal, onProgress, onWait }, { isLarge, isTooLate, receipts, turn }) {
+async function depositPatiently(deposit, { signal, onProgress, onWait }, { isLarge, avoidsDoubt, isTooLate, receipts, turn }) {
   const patience = new Patience(signal);
   turn?.then(() => patience.renew());
   const onMove = (/** @type {number} */ fraction) => {
     onWait('');
     onProgress(fraction);
   };
-  let mayHaveArrived = false;
+  let mayHaveArrived = /** @type {boolean} */ (false);
   let cuts = 0;
   let pausedMS = 0;
   const ending = (/** @type {Outcome} */ last) => mayHaveArrived && last.result === 'refused' ? { ...last, result: /** @type {const} */ ('unknown') } : last;
@@ -54,7 +55,8 @@ async function depositPatiently(deposit, { signal, onProgress, onWait }, { isLar
     for (; !isTooLate(); await turn) {
       onProgress(0);
       patience.beginTry();
-      const outcome = await deposit({ receipts, onProgress: onMove, signal });
+      const outage = avoidsDoubt && !mayHaveArrived ? await findOutage(patience.change) : undefined;
+      const outcome = outage && !signal.aborted ? outage : await deposit({ receipts, onProgress: onMove, signal });
       mayHaveArrived ||= outcome.result === 'unknown';
       if (!outcome.obstacle) return ending(outcome);
       onProgress(0);
@@ -67,7 +69,7 @@ async function depositPatiently(deposit, { signal, onProgress, onWait }, { isLar
         continue;
       }
       if (isLarge && outcome.isCut && await pageAnswers(patience.change)) cuts++;
-      if (cuts === MAX_CUTS) return CUT_OFF;
+      if (cuts === MAX_CUTS) return ending(CUT_OFF);
       if (patience.isOver) return ending(outcome);
       await patience.backOff();
     }
@@ -84,9 +86,11 @@ class Patience {
   #waited = startClock();
   #wasOver = false;
   #backoffMS = FIRST_BACKOFF_MS;
+  #stop;
 
   /** @param {AbortSignal} stop */
   constructor(stop) {
+    this.#stop = stop;
     const listening = { signal: this.#listening.signal };
     const hurry = () => {
       this.#backoffMS = FIRST_BACKOFF_MS; // a new network may need another moment
@@ -113,6 +117,7 @@ class Patience {
 
   beginTry() {
     this.#change = new AbortController();
+    if (this.#stop.aborted) this.#change.abort();
     this.#wasOver = this.#waited() >= PATIENCE_MS;
   }
 

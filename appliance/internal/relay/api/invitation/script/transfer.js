@@ -338,7 +338,7 @@ class Transfer {
   async #postLetter(letter, attempt, guards) {
     if (letter !== this.#letter) this.#dropLetter();
     this.#letter = letter;
-    const outcome = await this.#post({ envelope: letter.envelope }, attempt, guards);
+    const outcome = await this.#post({ envelope: letter.envelope }, attempt, { ...guards, avoidsDoubt: !letter.mayHaveArrived });
     letter.mayHaveArrived ||= outcome.result !== 'refused';
     this.anyMayHaveArrived ||= letter.mayHaveArrived;
     return outcome;
