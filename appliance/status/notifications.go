@@ -25,7 +25,7 @@ type Notifications struct {
 
 // Summary returns the counts in one line.
 func (n Notifications) Summary() string {
-	return fmt.Sprintf("notifications to the URLs of %s: %d sent, %d failed", n.Of, n.Sent, n.Failed)
+	return fmt.Sprintf("notifications to the URLs of %s: %d sent, %d failed since the start", n.Of, n.Sent, n.Failed)
 }
 
 // Alerts are the calls to the operator's URLs since the start. They name no URL or host.
@@ -47,7 +47,7 @@ type Calls struct {
 
 // Summary returns the counts in one line.
 func (c Calls) Summary() string {
-	counts := fmt.Sprintf("%d sent, %d failed", c.Sent, c.Failed)
+	counts := fmt.Sprintf("%d sent, %d failed since the start", c.Sent, c.Failed)
 	switch {
 	case c.NoProxy:
 		return "none can be sent: they must go through Tor, and no Tor proxy is set"

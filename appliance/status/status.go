@@ -71,7 +71,7 @@ type Snapshot struct {
 	Alerts        *Alerts         `json:"alerts,omitempty"` // nil if the relay has neither URL
 
 	History     History       `json:"history"`           // the traffic of the last week
-	Refusals    []Refusal     `json:"refusals"`          // those of the last hour, the most frequent first
+	Refusals    []Refusal     `json:"refusals"`          // those of the last hour, but none from before the start; the most frequent first
 	DeadLetters []DeadLetters `json:"deadLetters"`       // one entry for each reason
 	Targets     []Target      `json:"targets,omitempty"` // the targets of delivery policies, the worst first
 }

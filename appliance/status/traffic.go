@@ -4,13 +4,24 @@ import "time"
 
 // History has the number of events in each hour of the last week, the current hour last.
 type History struct {
-	Since    time.Time `json:"since"` // beginning of the first hour
-	Deposits []int64   `json:"deposits"`
+	Since    time.Time `json:"since"`    // beginning of the first hour
+	Deposits []int64   `json:"deposits"` // accepted envelopes and webhooks
 	Refusals []int64   `json:"refusals"`
+
+	// Began is when counting began, or Since if that was earlier. It is zero from an older relay.
+	Began time.Time `json:"began,omitzero"`
+	// Gaps has the times for which counts may be missing, the oldest first.
+	Gaps []Gap `json:"gaps,omitempty"`
 
 	// The totals count since the relay started.
 	TotalDeposits int64 `json:"totalDeposits"`
 	TotalRefusals int64 `json:"totalRefusals"`
+}
+
+// Gap is the time from the last saving of the counts to the next start, if the relay has not stopped cleanly.
+type Gap struct {
+	From time.Time `json:"from"`
+	To   time.Time `json:"to"`
 }
 
 // Refusal is a reason for which the relay has refused requests, or failed to answer them.

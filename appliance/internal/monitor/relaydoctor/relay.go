@@ -3,6 +3,7 @@ package relaydoctor
 import (
 	"net/http"
 	"net/netip"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/container"
 	"github.com/holdmail/holdmail/appliance/internal/base/phrase"
@@ -28,7 +29,7 @@ func Check(s status.Snapshot) []doctor.Finding {
 	f.certificates(s)
 	f.tor(s.Tor, s.Installation)
 	f.hiding(s.Tor)
-	f.priceOfHiding(s.Refusals)
+	f.priceOfHiding(s)
 	f.archon(s)
 	f.webhooks(s)
 	f.losses(s)
@@ -36,7 +37,7 @@ func Check(s status.Snapshot) []doctor.Finding {
 	f.alerts(s.Alerts, s.Installation)
 	f.copies(s)
 	f.deadLetters(s)
-	f.internalErrors(s.Refusals)
+	f.internalErrors(s)
 	f.backup(s)
 	f.version(s)
 	return doctor.Dismissed(s.Dismissed).Apply(f.Findings)
@@ -110,16 +111,24 @@ func (f *findings) gatekeeper(g *status.Gatekeeper, t *status.Tor) {
 	}
 }
 
-func (f *findings) internalErrors(all []status.Refusal) {
+// RefusalSpan says which time the refusals of a snapshot cover.
+func RefusalSpan(s status.Snapshot) string {
+	if time.Duration(s.UptimeSeconds)*time.Second < time.Hour {
+		return "since the start"
+	}
+	return "in the last hour"
+}
+
+func (f *findings) internalErrors(s status.Snapshot) {
 	var count int64
-	for _, r := range all {
+	for _, r := range s.Refusals {
 		if r.Status == http.StatusInternalServerError {
 			count += r.Count
 		}
 	}
 	if count > 0 {
 		f.Wrong(problemkind.InternalErrors, "see the log of the relay, and report what it says as a bug",
-			"requests that failed within the last hour because of an error in the relay: %d", count).Counting(count)
+			"requests that failed %s because of an error in the relay: %d", RefusalSpan(s), count).Counting(count)
 	}
 }
 

@@ -71,8 +71,8 @@ func (f *findings) hiding(t *status.Tor) {
 
 // priceOfHiding names the requests that have failed only because of HOLDMAIL_HIDE_IP. They are no problem, since any
 // stranger can cause them.
-func (f *findings) priceOfHiding(all []status.Refusal) {
-	for _, r := range all {
+func (f *findings) priceOfHiding(s status.Snapshot) {
+	for _, r := range s.Refusals {
 		if !strings.Contains(r.Reason, phrase.ShowIP) {
 			continue
 		}
@@ -81,6 +81,6 @@ func (f *findings) priceOfHiding(all []status.Refusal) {
 			reason = cause
 			do += "; " + outgoing.AllowDirect + "; in your own network, a delivery also needs HOLDMAIL_DELIVER_PRIVATE, and a did:web HOLDMAIL_WEB_PRIVATE"
 		}
-		f.Hint(do+"; see docs/tor.md", "%d requests within the last hour got this answer: %s", r.Count, reason)
+		f.Hint(do+"; see docs/tor.md", "%d requests %s got this answer: %s", r.Count, RefusalSpan(s), reason)
 	}
 }

@@ -101,7 +101,7 @@ func statusText(s status.Snapshot, installed string, atTerminal bool) string {
 	t.alerts(s.Alerts)
 	t.targets(s.Targets, s.Time)
 	t.deadLetters(s.DeadLetters, s.Time)
-	t.refusals(s.Refusals)
+	t.refusals(s)
 	t.problems(s.Problems)
 	return t.String()
 }
@@ -165,7 +165,7 @@ func (t *table) store(s status.Store, now time.Time) {
 	}
 	t.row("file", "%s: %s", s.File, file)
 	if s.LastFailure != nil {
-		t.row("disk errors", "%d, the last one %v ago", s.WriteFailures, cli.Age(now.Sub(*s.LastFailure)))
+		t.row("disk errors", "%d since the start, the last one %v ago", s.WriteFailures, cli.Age(now.Sub(*s.LastFailure)))
 	}
 	t.row("disk", "%s free; mail leaves %s to other programs", spelling.SizeText(s.Disk.FreeBytes), spelling.SizeText(s.Disk.FloorBytes))
 }
@@ -249,13 +249,14 @@ func (t *table) alerts(a *status.Alerts) {
 	}
 }
 
-func (t *table) refusals(all []status.Refusal) {
-	if len(all) == 0 {
-		t.row("refused", "nothing in the last hour")
+func (t *table) refusals(s status.Snapshot) {
+	span := relaydoctor.RefusalSpan(s)
+	if len(s.Refusals) == 0 {
+		t.row("refused", "nothing %s", span)
 		return
 	}
-	t.row("refused", "in the last hour:")
-	for _, r := range all {
+	t.row("refused", "%s:", span)
+	for _, r := range s.Refusals {
 		t.row("", "%6d  %s", r.Count, strings.TrimPrefix(fmt.Sprintf("%d %s", r.Status, r.Reason), "0 "))
 	}
 }
@@ -340,8 +341,8 @@ func (t *table) loss(of, how string, l status.Loss, now time.Time) {
 	switch {
 	case l.Count == 0:
 	case l.Last.IsZero():
-		t.row("losses", "%s: %d %s", of, l.Count, how)
+		t.row("losses", "%s: %d %s in all", of, l.Count, how)
 	default:
-		t.row("losses", "%s: %d %s, the last %v ago", of, l.Count, how, cli.Age(now.Sub(l.Last)))
+		t.row("losses", "%s: %d %s in all, the last %v ago", of, l.Count, how, cli.Age(now.Sub(l.Last)))
 	}
 }

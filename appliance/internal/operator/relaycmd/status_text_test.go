@@ -137,9 +137,9 @@ func TestStatusTextHasALineForEachLoss(t *testing.T) {
 			ExpiringWebhooks: status.Expiring{Count: 2, SecondsLeft: 5 * 3600},
 			Problem:          "the store does not answer",
 		}, `expiring     webhooks: 2 not fetched, the first has 5h left
-losses       mail: 3 expired unfetched, the last 2d ago
-losses       webhooks: 5 refused for lack of room, the last 1m ago
-losses       OpenPayload: 1 expired unfetched
+losses       mail: 3 expired unfetched in all, the last 2d ago
+losses       webhooks: 5 refused for lack of room in all, the last 1m ago
+losses       OpenPayload: 1 expired unfetched in all
 losses       the counts are incomplete: the store does not answer
 `},
 	} {

@@ -26,7 +26,7 @@ type Info struct {
 	Memory   *membudget.Reservation // nil counts nothing
 	Receipt  *ratelimit.Receipt     // nil if the request was not charged
 	Refusals *traffic.Refusals      // counts the request if it is refused; nil counts nothing
-	Traffic  *traffic.Counter       // counts the request if it is refused or deposits mail; nil counts nothing
+	Traffic  *traffic.Counter       // counts the request if it is refused, or deposits mail or a webhook; nil counts nothing
 }
 
 // CountRefusal counts the request as refused with this status and this text for the client.

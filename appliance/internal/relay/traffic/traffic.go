@@ -5,18 +5,12 @@ package traffic
 
 import (
 	"cmp"
-	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io/fs"
-	"os"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/status"
-	"github.com/holdmail/holdmail/storage/durable"
 )
 
 // week is the number of hours for which a Counter keeps counts.
@@ -27,9 +21,10 @@ const week = 7 * 24
 type Counter struct {
 	path  string // the file that keeps the counts while the relay does not run; "" for none
 	start time.Time
+	since time.Time // when counting began; zero if that was at start
+	gaps  []status.Gap
 
 	mu    sync.Mutex // guards the fields below
-	since time.Time  // when counting began; zero if that was at start
 	hours [week]hourly
 	total hourly // the counts since start
 }
@@ -38,61 +33,7 @@ type Counter struct {
 // that number modulo week, so the next week replaces it.
 type hourly struct{ hour, deposits, refusals int64 }
 
-// Open returns a Counter that continues the counts in the file at path. If it cannot read the
-// file, it returns an error and a Counter that begins now. With an empty path it uses no file.
-func Open(path string) (*Counter, error) {
-	t := &Counter{path: path, start: time.Now()}
-	if path == "" {
-		return t, nil
-	}
-	text, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return t, nil
-	}
-	var saved status.History
-	if err == nil {
-		err = json.Unmarshal(text, &saved)
-	}
-	if err == nil && (len(saved.Deposits) != len(saved.Refusals) || len(saved.Deposits) > week) {
-		err = errors.New("the lists do not fit together")
-	}
-	if err != nil {
-		return t, fmt.Errorf("reading %s: %w", path, err)
-	}
-	t.since = saved.Since
-	for i := range saved.Deposits {
-		h := hourly{hourOf(saved.Since) + int64(i), saved.Deposits[i], saved.Refusals[i]}
-		t.hours[place(h.hour)] = h
-	}
-	return t, nil
-}
-
-// Run saves the counts every hour, and when ctx ends. A crash loses the counts of an hour at most.
-func (t *Counter) Run(ctx context.Context) error {
-	if t.path == "" {
-		return nil
-	}
-	tick := time.NewTicker(time.Hour)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return t.save()
-		case <-tick.C:
-			_ = t.save() // the disk may be full now, and the next hour tries again
-		}
-	}
-}
-
-func (t *Counter) save() error {
-	text, err := json.Marshal(t.History())
-	if err != nil {
-		return err
-	}
-	return durable.ReplaceFile(t.path, text, 0o600)
-}
-
-// Deposited counts an envelope that the relay has accepted.
+// Deposited counts an envelope or a webhook that the relay has accepted.
 func (t *Counter) Deposited() {
 	t.count(func(h *hourly) { h.deposits++ })
 }
@@ -134,6 +75,15 @@ func (t *Counter) History() status.History {
 		Refusals:      []int64{},
 		TotalDeposits: t.total.deposits,
 		TotalRefusals: t.total.refusals,
+	}
+	found.Began = times.Later(began, found.Since).UTC()
+	if began.After(now) { // the clock has been set back
+		found.Began = found.Since
+	}
+	for _, g := range t.gaps {
+		if g.To.After(found.Since) {
+			found.Gaps = append(found.Gaps, g)
+		}
 	}
 	for hour := first; hour <= last; hour++ {
 		h := t.hours[place(hour)]

@@ -43,6 +43,7 @@ func (a *API) deliver(w http.ResponseWriter, r *http.Request) error {
 		c.countRefusal(hook, err)
 		return closeUnread(r, err)
 	}
+	request.Of(r).Traffic.Deposited()
 	request.Of(r).Memory.FreeAll() // waiting for the answer needs no memory
 	if deadline := signature.DeadlineOf(r.Header); deadline > 0 {
 		pending.Hurry(arrived.Add(deadline))

@@ -89,9 +89,9 @@ func (t *text) problems(all []status.Problem) {
 
 // traffic adds what the relay has accepted, refused and could not send on.
 func (t *text) traffic(s status.Snapshot) {
-	t.counter("holdmail_deposits_total", "Envelopes that the relay has accepted.", s.History.TotalDeposits)
+	t.counter("holdmail_deposits_total", "Envelopes and webhooks that the relay has accepted.", s.History.TotalDeposits)
 	t.counter("holdmail_refusals_total", "Requests that the relay has refused, or failed to answer.", s.History.TotalRefusals)
-	t.family("holdmail_refusals_last_hour", "gauge", "Refused requests of the last hour by their reason.")
+	t.family("holdmail_refusals_last_hour", "gauge", "Refused requests of the last hour by their reason, without those from before the start.")
 	for _, r := range s.Refusals {
 		t.sample("holdmail_refusals_last_hour", r.Count, "status", strconv.Itoa(r.Status), "reason", r.Reason)
 	}

@@ -45,7 +45,7 @@ func sample() status.Snapshot {
 		Webhooks:     &status.Webhooks{Deliveries: 3, MaxDeliveries: 2000, MaxBytes: 32 << 20, Oldest: ago(2 * time.Hour)},
 		Backup:       &status.Backup{Time: *ago(14 * time.Hour), Bytes: 98 << 20},
 		Alerts:       &status.Alerts{Posts: &status.Calls{}},
-		Written:      &status.Written{Bytes: 38 << 20},
+		Written:      &status.Written{Bytes: 38 << 20, Since: now.Truncate(24 * time.Hour)},
 		Gatekeeper:   &status.Gatekeeper{URL: "http://localhost:4224", Answered: ago(3 * time.Minute)},
 		Tor:          &status.Tor{Name: "abc.onion", Listen: "/run/holdmail/onion.sock", Proxy: "127.0.0.1:9050"},
 		Certificates: []status.Certificate{{Domain: "mail.ann.example", Expires: ago(-61 * 24 * time.Hour)}},
@@ -101,7 +101,7 @@ func TestTheBrowserShowsTheFigures(t *testing.T) {
 	wrong.Certificates[0].NextTry = new(wrong.Time.Add(2 * time.Hour))
 	wrong.Notifications = []status.Notifications{{Of: status.ListedURLs, Sent: 4, Failed: 1, Reason: "the URL answered 401"}}
 	problems := []string{
-		">4 sent, 1 failed: the URL answered 401<",
+		">4 sent, 1 failed since the start: the URL answered 401<",
 		"https://friend.example/&lt;b&gt;", "3 waiting, the oldest for 2 hours; 2 failed", "last failure 3 minutes ago: the endpoint answered 429",
 		">3 things to do<", ">checked less than a minute ago<", "<strong>the clock is not synchronised", "run sudo timedatectl", ">none yet; next try in 2 hours<", "&lt;img src=x onerror",
 	}
