@@ -47,6 +47,8 @@ type AllLosses struct {
 	NoRoom Loss `json:"noRoom,omitzero"`
 	// Full counts the refusals at the mailboxes of listed owners that have not been emptied since.
 	Full Loss `json:"full,omitzero"`
+	// FullUnlisted is the same for the last few other mailboxes that have refused mail since the start.
+	FullUnlisted Loss `json:"fullUnlisted,omitzero"`
 
 	ExpiringMail     Expiring `json:"expiringMail,omitzero"` // mail of listed owners, unless its sender has shortened its life
 	ExpiringWebhooks Expiring `json:"expiringWebhooks,omitzero"`

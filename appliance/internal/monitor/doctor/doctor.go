@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/container"
@@ -32,10 +33,14 @@ type Finding struct {
 	Key string `json:"key,omitempty"`
 	// Count is how many events the problem is about, if it counts any.
 	Count int64 `json:"count,omitempty"`
-	// Last is the time of the last one, if the problem is about past events. They can be dismissed.
+	// Last is the time of the last one. A finding that has it can be dismissed until there is another.
 	Last time.Time `json:"last,omitzero"`
 	// Optional means that the check cannot work on every machine. It can be dismissed.
 	Optional bool `json:"optional,omitempty"`
+	// Lasting marks a hint about a fault that still holds, so that not all is well.
+	Lasting bool `json:"lasting,omitempty"`
+
+	dismissAdvice string // the part of Do that recommends a dismissal
 
 	// Unsure means that alerts neither post the problem nor take it for ended.
 	Unsure bool `json:"-"`
@@ -110,13 +115,25 @@ func (f *Finding) Adding(advice string) *Finding {
 	return f
 }
 
+// OrDismiss appends the advice to dismiss a problem, which its hint then leaves out. advice begins with its punctuation.
+func (f *Finding) OrDismiss(advice string) *Finding {
+	f.Do += advice
+	f.dismissAdvice = advice
+	return f
+}
+
+// Past marks a hint as one about past events, of which the last was at a time. name tells it from other hints, and never changes.
+func (f *Finding) Past(name string, last time.Time) {
+	f.Key, f.Last = problemkind.Hash(name), last
+}
+
 // Counting makes alerts post a problem again when n has risen.
 func (f *Finding) Counting(n int64) *Finding {
 	f.Count = n
 	return f
 }
 
-// LastAt marks a problem as one of past events.
+// LastAt gives a problem the time of its last event.
 func (f *Finding) LastAt(t time.Time) *Finding {
 	f.Last = t
 	return f
@@ -131,27 +148,39 @@ func IsNearlyFull(used, max int64) bool { return max > 0 && float64(used) >= 0.8
 // Dismissed has the keys of the problems that the operator has dismissed, each with its Last at that time.
 type Dismissed map[string]time.Time
 
+func (f Finding) isDismissible() bool {
+	if f.Wrong() {
+		return f.Optional || !f.Last.IsZero()
+	}
+	return !f.Lasting && !f.Last.IsZero()
+}
+
 // Dismiss returns those of the findings that can be dismissed.
 func Dismiss(all []Finding) Dismissed {
 	d := Dismissed{}
 	for _, f := range all {
-		if f.Wrong() && (f.Optional || !f.Last.IsZero()) {
+		if f.isDismissible() {
 			d[cmp.Or(f.Key, f.Text)] = f.Last
 		}
 	}
 	return d
 }
 
-// Apply leaves out past events unless there have been more, and turns dismissed checks into hints.
+// Apply leaves out dismissed events, and turns dismissed problems that still hold into hints. A further event undoes both.
 func (d Dismissed) Apply(all []Finding) (rest []Finding) {
 	for _, f := range all {
 		last, dismissed := d[cmp.Or(f.Key, f.Text)]
+		// The times must be equal, because the clock may have been set back. A restart may drop fractions of a millisecond.
+		isUnchanged := f.Last.UnixMilli() == last.UnixMilli()
 		switch {
-		case !dismissed || !f.Wrong():
+		case !dismissed || !f.isDismissible():
 		case f.Optional:
+			f.Lasting = true
 			f.Do, f.Hint = "", "you have dismissed this problem, so it is only a hint; if it ends and comes back, doctor reports it as a problem again"
-		case !f.Last.IsZero() && f.Last.UnixMilli() == last.UnixMilli():
-			// The times must be equal, because the clock may have been set back. A restart may drop fractions of a millisecond.
+		case isUnchanged && problemkind.Kind(f.Kind).Row().Alert == problemkind.Condition:
+			f.Lasting = true
+			f.Do, f.Hint = "", "you have dismissed this problem, but it still holds: "+strings.Replace(f.Do, f.dismissAdvice, "", 1)
+		case isUnchanged:
 			continue
 		case f.Kind == string(problemkind.HookFailed) && f.Last.Before(last) && last.Before(time.Now()):
 			continue // the newest of the dismissed failures is no longer owed

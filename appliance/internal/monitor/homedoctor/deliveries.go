@@ -181,9 +181,10 @@ func (f *findings) failure(ctx context.Context, h Computer, l *failedLog, key fa
 	text := fmt.Sprintf("hook %s: %s: %d; the last, %s", key.hook, what, found.count, deliveryText(found.entry, found.target))
 	switch {
 	case key.kind == tested:
-		f.Hint(fmt.Sprintf("holdmail hook test %s tries again, and %s takes the last one off this list", hook.Name, l.dropCommand(found.entry)), "%s", text)
+		f.Hint(fmt.Sprintf("holdmail hook test %s tries again, and %s takes the last one off this list", hook.Name, l.dropCommand(found.entry)), "%s", text).
+			Past("tests of "+key.hook+" "+what, found.last)
 	case pull.IsStray(found.entry, found.target):
-		f.Hint("this is usually harmless, because browsers, link previews and scanners cause this; "+do, "%s", text)
+		f.Hint("this is usually harmless, because browsers, link previews and scanners cause this; "+do, "%s", text).Past("strays of "+key.hook+" "+what, found.last)
 	default:
 		f.Wrong(problemkind.HookFailed, do+", or clear this with holdmail doctor --dismiss", "%s", text).About(key.hook + " " + what).Counting(int64(found.count)).LastAt(found.last)
 	}
@@ -203,7 +204,7 @@ func (f *findings) evicted(h Computer, l *failedLog) {
 		}
 		f.Hint("ask the sender to resend the events of that time that your program lacks; to keep more, raise HOLDMAIL_PULL_LOG_MAX (--log-max) in "+h.Files.Settings+
 			", and run "+h.Restart+"; this hint ends a week after the last removal",
-			"%s: the log was full, and has removed failed deliveries, which cannot be replayed any more; they were received %s", subject, when)
+			"%s: the log was full, and has removed failed deliveries, which cannot be replayed any more; they were received %s", subject, when).Past("evicted of "+hash, loss.Evicted)
 	}
 }
 

@@ -54,7 +54,7 @@ func (f *findings) space(s status.Store, how status.Installation) {
 	}
 	if s.LastFailure != nil && !s.Failing {
 		f.Wrong(problemkind.WritesFailed, "look for disk errors in the output of sudo dmesg, make a backup with holdmail backup, and replace the disk",
-			"writing to %s has failed %d times since the start", s.File, s.WriteFailures).Counting(int64(s.WriteFailures))
+			"writing to %s has failed %d times since the start", s.File, s.WriteFailures).Counting(int64(s.WriteFailures)).LastAt(*s.LastFailure)
 	}
 	if s.File == "" && s.Server == "" {
 		f.Wrong(problemkind.InMemory, "set ARCHON_DIDCOMM_DB to bolt", "mail is kept in memory only, and lost when the relay stops")
@@ -114,7 +114,8 @@ func (f *findings) leftBehind(all []status.LeftBehind, how status.Installation) 
 		if l.Replaced { // one place may have had several stores
 			subject = l.Since.UTC().Format(time.RFC3339Nano) + " "
 		}
-		f.Wrong(problemkind.LeftBehind, l.Remedy+". If you do not need that mail, run "+how.Command("doctor --dismiss"), "%s", l.Summary()).About(subject + l.Store).LastAt(l.Since)
+		f.Wrong(problemkind.LeftBehind, l.Remedy, "%s", l.Summary()).About(subject + l.Store).LastAt(l.Since).
+			OrDismiss(". If you do not need that mail, run " + how.Command("doctor --dismiss"))
 	}
 }
 

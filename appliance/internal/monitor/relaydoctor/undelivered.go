@@ -15,6 +15,9 @@ const (
 
 	fetchAtHome = "run holdmail doctor on the home computer, to find out why it does not fetch them; if its key is lost, pair again, " +
 		"replace the old code in CONCH_RELAY_SETUP, and give the senders new URLs (docs/webhooks-home.md#a-lost-key)"
+	// A sender has a share of the mailbox and a share of all mail, and a refusal does not say which is full.
+	makeRoom = "have the owner fetch and remove the mail, or raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and HOLDMAIL_MAX_RECIPIENT_MESSAGES, " +
+		"together with ARCHON_DIDCOMM_MAX_TOTAL_BYTES, which needs disk space"
 )
 
 func thenDismiss(how status.Installation) string {
@@ -48,9 +51,7 @@ func (f *findings) losses(s status.Snapshot) {
 		f.Wrong(problemkind.WebhooksExpiring, fetchAtHome, "webhook deliveries that are about to expire: %d, the first %s", e.Count, e.In())
 	}
 	if full := l.Full; full.Count > 0 {
-		// A sender has a share of the mailbox and a share of all mail, and a refusal does not say which is full.
-		const raise = "raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and HOLDMAIL_MAX_RECIPIENT_MESSAGES, together with ARCHON_DIDCOMM_MAX_TOTAL_BYTES, which needs disk space"
-		f.Wrong(problemkind.MailboxFull, "have the owner fetch and remove the mail, or "+raise+doctorNames(s.Installation),
+		f.Wrong(problemkind.MailboxFull, makeRoom+doctorNames(s.Installation),
 			"the mailbox of an owner on the list is full, at least for one sender; deposits that were refused: %d, the last at %s", full.Count, at(full)).LastAt(full.Last)
 	}
 	if lost := l.NoRoom; recent(lost, lostFor) {
@@ -77,14 +78,19 @@ func (f *findings) losses(s status.Snapshot) {
 		if isOpen(s) {
 			advice = listThem
 		}
-		f.Hint(advice, "messages that expired before they were fetched, in all: %d, the last at %s", lost.Count, at(lost))
+		f.Hint(advice, "messages that expired before they were fetched, in all: %d, the last at %s", lost.Count, at(lost)).Past("all expired mail", lost.Last)
 	}
-	if lost := l.Mail.Refused.Plus(l.OpenPayload.Refused); recent(lost, hintFor) && lost.Last.After(l.Full.Plus(l.NoRoom).Last) {
+	told := l.Full.Plus(l.NoRoom)
+	if full := l.FullUnlisted; full.Count > 0 && isOpen(s) {
+		f.Hint(makeRoom+"; "+listThem, "a mailbox is full, at least for one sender; the last deposit was refused at %s", at(full)).Lasting = true
+		told = told.Plus(full)
+	}
+	if lost := l.Mail.Refused.Plus(l.OpenPayload.Refused); recent(lost, hintFor) && lost.Last.After(told.Last) {
 		advice := "holdmail read tells each owner about its own; docs/limits.md explains the room"
 		if isOpen(s) {
-			advice = listThem
+			advice = "if that goes on, " + makeRoom + "; " + listThem
 		}
-		f.Hint(advice, "deposits that were refused because a mailbox or the relay was full, in all: %d, the last at %s", lost.Count, at(lost))
+		f.Hint(advice, "deposits that were refused because a mailbox or the relay was full, in all: %d, the last at %s", lost.Count, at(lost)).Past("all refused mail", lost.Last)
 	}
 }
 

@@ -3,6 +3,8 @@ package losses
 import (
 	"cmp"
 	"context"
+	"slices"
+	"sync"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -32,6 +34,46 @@ func (r *Record) full(ctx context.Context) (sum status.Loss, owners []did.ID, er
 		}
 	}
 	return sum, owners, nil
+}
+
+// maxLastRefused is how many mailboxes of others than listed owners are watched. Anybody can fill one.
+const maxLastRefused = 8
+
+// lastRefused has the mailboxes that have last refused mail.
+type lastRefused struct {
+	mu  sync.Mutex // guards all
+	all []refusing // the latest last
+}
+
+type refusing struct {
+	mailbox did.ID
+	refused count
+}
+
+func (l *lastRefused) add(mailbox did.ID, c count) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if i := slices.IndexFunc(l.all, func(r refusing) bool { return r.mailbox == mailbox }); i >= 0 {
+		c = c.plus(l.all[i].refused)
+		l.all = slices.Delete(l.all, i, i+1)
+	}
+	l.all = append(l.all[max(0, len(l.all)+1-maxLastRefused):], refusing{mailbox, c})
+}
+
+func (l *lastRefused) list() []refusing {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.all)
+}
+
+// fullUnlisted returns the refusals at those of the watched mailboxes that are known to be still full.
+func (r *Record) fullUnlisted(ctx context.Context) (sum status.Loss) {
+	for _, m := range r.unlisted.list() {
+		if full, _ := r.isFull(ctx, m.mailbox, counts{Refused: m.refused}); full { // the status of the store shows a failure
+			sum = sum.Plus(m.refused.loss())
+		}
+	}
+	return sum
 }
 
 // isFull reports whether the mail from before the last refusal still takes a fifth of a cap that has not been raised since.

@@ -2,7 +2,7 @@
 // of room: in all, for each mailbox, and for each hook. It also finds what is about to expire.
 //
 // The engines list what has expired in the commit that removes it, and this package turns their lists into counts. It knows
-// no HTTP calls, and keeps DIDs only as hashes.
+// no HTTP calls, and stores DIDs only as hashes.
 package losses
 
 import (
@@ -65,6 +65,7 @@ type Options struct {
 type Record struct {
 	Options
 	refusals unjudged
+	unlisted lastRefused
 	tally    *tally.Tally[counts]
 	fetches  fetches
 
@@ -112,7 +113,8 @@ func (r *Record) ParcelExpired(owner string, shortened bool) {
 // count adds to a total and to the record of an owner. A loss that matters also counts for all listed owners.
 func (r *Record) count(totalKey, owner string, c counts, matters bool) {
 	events := []event{total(totalKey, c), {Key: keyOf(owner), Value: c}}
-	if r.isListed(owner) {
+	isListed := r.isListed(owner)
+	if isListed {
 		events[1].Rank = tally.Listed
 		if c.Refused.N > 0 {
 			events[1].Value.MaxBytes = r.Caps.RecipientBytes
@@ -123,6 +125,9 @@ func (r *Record) count(totalKey, owner string, c counts, matters bool) {
 			events[1].Value.Missed = c.Expired
 			events = append(events, ofListed(c))
 		}
+	}
+	if !isListed && c.Refused.N > 0 {
+		r.unlisted.add(did.ID(owner), c.Refused)
 	}
 	r.tally.Add(events...)
 }
@@ -168,6 +173,7 @@ func (r *Record) All(ctx context.Context) (status.AllLosses, error) {
 	if err == nil && all.Listed.Refused.Count > 0 {
 		all.Full, _, err = r.full(ctx)
 	}
+	all.FullUnlisted = r.fullUnlisted(ctx)
 	return all, cmp.Or(errUpdate, err)
 }
 

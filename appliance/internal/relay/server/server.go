@@ -177,7 +177,8 @@ func (a *Appliance) open() (err error) {
 	a.problems = a.newProblems()
 	a.alerts = a.newAlerts()
 	a.page = statuspage.New(statuspage.Options{
-		Listen: c.Page, HostPort: c.PageHostPort, Group: c.ControlGroup, Installation: c.Installation, Status: a.problems.Status, Log: a.log,
+		Listen: c.Page, HostPort: c.PageHostPort, Group: c.ControlGroup, Installation: c.Installation, Log: a.log,
+		Status: a.problems.Status, Hints: a.problems.DismissedAddresses,
 	})
 	a.metrics = a.openMetrics()
 	a.control = a.openControl()

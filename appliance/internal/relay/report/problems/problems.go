@@ -60,6 +60,12 @@ func (c *Collector) Status(ctx context.Context) status.Snapshot {
 	return s
 }
 
+// DismissedAddresses returns a hint for each address that still fails after its problem was dismissed.
+func (c *Collector) DismissedAddresses() []doctor.Finding {
+	all := doctor.Dismissed(c.Dismissals.All()).Apply(c.called.Load().findings)
+	return slices.DeleteFunc(all, func(f doctor.Finding) bool { return !f.Lasting })
+}
+
 // Of returns the problems of a snapshot, and finds them if no Collector has.
 func Of(s status.Snapshot) []status.Problem {
 	if s.Problems != nil {

@@ -46,6 +46,9 @@ func (s *Server) sendState(w http.ResponseWriter, r *http.Request) {
 	snapshot := s.options.Status(r.Context())
 	snapshot.Problems = problems.Of(snapshot)
 	findings := slices.DeleteFunc(relaydoctor.Check(snapshot), doctor.Finding.Wrong)
+	if s.options.Hints != nil {
+		findings = append(findings, s.options.Hints()...)
+	}
 	for _, p := range snapshot.Problems {
 		findings = append(findings, doctor.Finding{Kind: p.Kind, Subject: p.Subject, Text: p.Text, Do: p.Remedy})
 	}

@@ -18,6 +18,7 @@ import (
 	"sync"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/container"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/network/localpage"
 	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -32,6 +33,8 @@ type Options struct {
 	Group  string // whose members may open the Unix socket; "" for none
 	Status func(context.Context) status.Snapshot
 	Log    *slog.Logger
+	// Hints, if not nil, returns the hints that do not follow from the status.
+	Hints func() []doctor.Finding
 	// HostPort is the port on the loopback of a container's host that leads to the port in Listen. It counts only in a
 	// container with a network of its own, on which the page then listens.
 	HostPort uint16
