@@ -62,10 +62,10 @@ func TestMailLeftBehindStaysDismissedWhileItsCountChanges(t *testing.T) {
 		f.leftBehind([]status.LeftBehind{l}, "")
 		return f.Findings
 	}
-	if rest := doctor.Dismiss(check(status.LeftBehind{Messages: 3})).Apply(check(status.LeftBehind{Messages: 2})); verdicts(rest) != "hint" || strings.Contains(rest[0].Hint, "--dismiss") {
+	if rest := doctor.Dismiss(check(status.LeftBehind{Messages: 3})).Apply(check(status.LeftBehind{Messages: 2})); len(rest) != 1 || !rest[0].Lasting || strings.Contains(rest[0].Hint, "--dismiss") {
 		t.Errorf("after the dismissal: %v, want a hint that does not ask for another", rest)
 	}
-	if rest := doctor.Dismiss(check(status.LeftBehind{Problem: "permission denied"})).Apply(check(status.LeftBehind{Messages: 2})); verdicts(rest) != "WRONG" {
+	if rest := doctor.Dismiss(check(status.LeftBehind{Problem: "permission denied"})).Apply(check(status.LeftBehind{Messages: 2})); len(rest) != 1 || !rest[0].Wrong() {
 		t.Errorf("once the store can be read: %v, want its mail", rest)
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 func TestDoctorNamesWhatHidingHasRefused(t *testing.T) {
 	var f findings
-	f.priceOfHiding([]status.Refusal{{Status: 429, Reason: "too many requests", Count: 9}, {Status: 503, Reason: "set HOLDMAIL_HIDE_IP=off", Count: 2}})
+	f.priceOfHiding(status.Snapshot{Refusals: []status.Refusal{{Status: 429, Reason: "too many requests", Count: 9}, {Status: 503, Reason: "set HOLDMAIL_HIDE_IP=off", Count: 2}}})
 	if len(f.Findings) != 1 || f.Findings[0].Wrong() || f.Findings[0].Hint == "" || !strings.HasPrefix(f.Findings[0].Text, "2 requests") {
 		t.Errorf("doctor says %+v, want one hint of 2 requests", f.Findings)
 	}

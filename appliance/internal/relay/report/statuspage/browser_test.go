@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/relaydoctor"
 	"github.com/holdmail/holdmail/appliance/internal/network/localpage"
 	"github.com/holdmail/holdmail/appliance/status"
 )
@@ -201,6 +202,20 @@ func TestTheBrowserShowsAHintAsNoProblem(t *testing.T) {
 	}
 	if strings.Contains(got, `id="advice" hidden`) {
 		t.Error("the hints are hidden")
+	}
+}
+
+func TestNotAllIsWellWhileADismissedProblemLasts(t *testing.T) {
+	t.Parallel()
+	s := sample()
+	s.Losses = &status.AllLosses{Full: status.Loss{Count: 1, Last: s.Time}}
+	s.Dismissed = doctor.Dismiss(relaydoctor.Check(s))
+	_, link := start(t, s)
+	got := chromium(t, link)
+	for _, want := range []string{">No new problem, but see the hints<", "<strong>the mailbox of an owner on the list is full", ">Refused in the last hour<"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the page does not contain %q", want)
+		}
 	}
 }
 

@@ -1,0 +1,61 @@
+package relaydoctor
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
+	"github.com/holdmail/holdmail/appliance/status"
+)
+
+func TestADismissalLeavesOnlyWhatStillHolds(t *testing.T) {
+	now := time.Now()
+	once, open := status.Loss{Count: 1, Last: now}, &status.Access{Open: true}
+	refused := status.Losses{Refused: once}
+	for _, tt := range []struct {
+		name, text string
+		s          status.Snapshot
+		remedy     string // in the hint that stays; "" if none does
+	}{
+		{"a full mailbox", "is full", status.Snapshot{Losses: &status.AllLosses{Full: once}}, makeRoom},
+		{"a full mailbox at an open relay", "full", status.Snapshot{Access: open, Losses: &status.AllLosses{Mail: refused, FullUnlisted: once}}, makeRoom},
+		{"a failed backup", "backup has failed", status.Snapshot{BackupResults: []status.BackupResult{{Kind: "whole", Failed: now}}}, "backup command again"},
+		{"refused mail", "refused for lack of room", status.Snapshot{Losses: &status.AllLosses{NoRoom: once}}, ""},
+		{"refused mail at an open relay", "was full", status.Snapshot{Access: open, Losses: &status.AllLosses{Mail: refused}}, ""},
+		{"expired junk", "expired", status.Snapshot{Losses: &status.AllLosses{Mail: status.Losses{Expired: once}}}, ""},
+		{"failed writes", "has failed 1 times", status.Snapshot{Store: status.Store{WriteFailures: 1, LastFailure: &now}}, ""},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			tt.s.Time = now
+			check := func() (found []doctor.Finding) {
+				for _, f := range Check(tt.s) {
+					if strings.Contains(f.Text, tt.text) {
+						found = append(found, f)
+					}
+				}
+				return found
+			}
+			before := check()
+			if len(before) != 1 {
+				t.Fatalf("before the dismissal: %+v, want one finding", before)
+			}
+			tt.s.Dismissed = doctor.Dismiss(before)
+			switch after := check(); {
+			case tt.remedy == "" && len(after) == 0:
+			case tt.remedy == "", len(after) != 1, !after[0].Lasting, !strings.Contains(after[0].Hint, tt.remedy), strings.Contains(after[0].Hint, "--dismiss"):
+				t.Errorf("after the dismissal: %+v, want the remedy %q", after, tt.remedy)
+			}
+		})
+	}
+}
+
+func TestRefusalsOfAYoungRelayCountSinceItsStart(t *testing.T) {
+	for uptime, want := range map[int64]string{3599: "failed since the start because", 3600: "failed in the last hour because"} {
+		var f findings
+		f.internalErrors(status.Snapshot{UptimeSeconds: uptime, Refusals: []status.Refusal{{Status: 500, Count: 1}}})
+		if got := f.Findings[0].Text; !strings.Contains(got, want) {
+			t.Errorf("after %d seconds: %q, want %q", uptime, got, want)
+		}
+	}
+}
