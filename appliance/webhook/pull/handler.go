@@ -57,6 +57,8 @@ type Delivery struct {
 	Stderr io.Writer
 	// Stdout is like Stderr for its standard output.
 	Stdout io.Writer
+	// Exited, unless it is nil, takes the exit code of a program for the log. Call it before Deliver returns.
+	Exited func(code int)
 }
 
 // waitedAfter is the age above which Delivery.Waited is set.
@@ -89,6 +91,7 @@ func (p *Pull) callTarget(ctx context.Context, to string, d Delivery, e journal.
 	}
 	stdout, stderr, began := &tail{}, &tail{}, time.Now()
 	d.Stdout, d.Stderr = stdout, stderr
+	d.Exited = func(code int) { r.exited, r.exitCode = true, code }
 	r.answer, r.err = p.callHandler(ctx, handler, d)
 	if isScript {
 		r.forSender, r.keptBack = scriptAnswer(d.Hook, d.Request, r.answer)
@@ -96,6 +99,7 @@ func (p *Pull) callTarget(ctx context.Context, to string, d Delivery, e journal.
 		r.forSender = new(r.answer)
 	}
 	r.took, r.stdout, r.stderr = time.Since(began), stdout.String(), stderr.String()
+	r.cut = journal.Cut{Stdout: stdout.isCut(), Stderr: stderr.isCut()}
 	if isScript && errors.Is(r.err, errStopped) {
 		r.err = errCutShort
 	}
@@ -157,6 +161,12 @@ func (t *tail) Write(b []byte) (int, error) {
 	t.last = append(t.last, b[max(0, len(b)-maxTailBytes):]...)
 	t.last = t.last[max(0, len(t.last)-maxTailBytes):]
 	return len(b), nil
+}
+
+func (t *tail) isCut() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.cut
 }
 
 // String returns the bytes, without the rest of a character that was cut.

@@ -28,6 +28,9 @@ type result struct {
 	err            error
 	took           time.Duration
 	stdout, stderr string
+	cut            journal.Cut
+	exited         bool
+	exitCode       int
 	cutShort       bool // a script has failed while Run was ending
 }
 
@@ -66,9 +69,11 @@ func (p *Pull) settle(ctx context.Context, q *targetQueue, d *pending, r result)
 		t.Error = redirectText(r.answer)
 	}
 	t.State, t.Answer, t.Stdout = p.stateAfter(r), "", r.stdout
+	t.Cut, t.Exited, t.ExitCode = r.cut, r.exited, r.exitCode
 	t.KeptBack = r.keptBack && r.stdout != ""
 	if t.State != journal.Accepted {
 		t.Answer = string(r.answer.Body[:min(len(r.answer.Body), maxKeptAnswerBytes)])
+		t.Cut.Answer = len(t.Answer) < len(r.answer.Body)
 	}
 	if dropped != nil && t.State != journal.Accepted {
 		t.State = journal.Dropped

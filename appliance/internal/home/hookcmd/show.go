@@ -90,14 +90,14 @@ func printBody(body []byte) error {
 func outputText(e journal.Entry) (text string) {
 	for _, t := range e.Targets {
 		name := cmp.Or(deliverylog.WithoutPassword(t.To), "the program")
-		text += stdoutText("standard output of "+name, t) + streamText("standard error of "+name, t.Stderr)
+		text += stdoutText("standard output of "+name, t) + streamText("standard error of "+name, t.Stderr, t.Cut.Stderr)
 	}
 	return text
 }
 
 // stdoutText is streamText for the standard output of a target. It says if the output was kept back.
 func stdoutText(heading string, t journal.Target) string {
-	text := streamText(heading, t.Stdout)
+	text := streamText(heading, t.Stdout, t.Cut.Stdout)
 	if text != "" && t.KeptBack {
 		text += "this output was kept back from the sender; only a hook with --answer output passes it on\n"
 	}
@@ -105,10 +105,13 @@ func stdoutText(heading string, t journal.Target) string {
 }
 
 // streamText returns the output of a program below a heading, escaped and indented, or "" if there is none.
-func streamText(heading, output string) string {
+func streamText(heading, output string, isCut bool) string {
 	output = strings.TrimRight(strings.ReplaceAll(output, "\r\n", "\n"), "\r\n")
 	if output == "" {
 		return ""
+	}
+	if isCut {
+		heading += " (its start was cut off)"
 	}
 	return terminal.Text(fmt.Sprintf("%s:\n    %s\n", heading, strings.ReplaceAll(output, "\n", "\n    ")))
 }

@@ -218,7 +218,7 @@ func (t *trial) report() string {
 			line += " to " + deliverylog.WithoutPassword(target.To)
 		}
 		b.WriteString(oneLine(line+": "+t.result(target)) + "\n")
-		b.WriteString(stdoutText("its standard output", target) + streamText("its standard error", target.Stderr))
+		b.WriteString(stdoutText("its standard output", target) + streamText("its standard error", target.Stderr, target.Cut.Stderr))
 	}
 	return b.String()
 }

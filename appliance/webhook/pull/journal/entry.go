@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	jsonv2 "github.com/go-json-experiment/json"
@@ -113,6 +114,11 @@ type Target struct {
 	Stderr string `json:"stderr,omitempty"`
 	// Stdout is the same for its standard output.
 	Stdout string `json:"stdout,omitempty"`
+	// Cut says of which of these texts the log has only a part.
+	Cut Cut `json:"cut,omitzero"`
+	// Exited means that a script has ended by itself in the last try, with ExitCode.
+	Exited   bool `json:"exited,omitempty"`
+	ExitCode int  `json:"exitCode,omitempty"`
 	// KeptBack means that Stdout is the output of a script whose hook did not pass it on to senders.
 	KeptBack bool `json:"keptBack,omitempty"`
 	// Running is when the current try began, as set by Journal.SetRunning. It is not saved.
@@ -134,6 +140,13 @@ type Target struct {
 	MadeUpBy uint64 `json:"madeUpBy,omitempty"`
 }
 
+// Cut marks the texts of a Target that were too long for the log.
+type Cut struct {
+	Answer bool `json:"answer,omitempty"` // its end is missing
+	Stderr bool `json:"stderr,omitempty"` // its start is missing
+	Stdout bool `json:"stdout,omitempty"` // its start is missing
+}
+
 // Failed reports whether the target refused the delivery, or it was set aside.
 func (t Target) Failed() bool { return t.State == Refused || t.State == SetAside }
 
@@ -142,6 +155,7 @@ func (t Target) killed() Target {
 	t.Tries, t.CutShort, t.Marked = t.Tries+1, t.CutShort+1, true
 	t.LastTry, t.Started, t.NextTry = t.Started, time.Time{}, time.Time{}
 	t.Status, t.Took, t.Answer, t.Stdout, t.Stderr, t.KeptBack = 0, 0, "", "", "", false
+	t.Cut, t.Exited, t.ExitCode = Cut{}, false, 0
 	t.Error = "the run was cut short: pull was killed, or the computer went down"
 	return t
 }
@@ -336,7 +350,7 @@ func (j *Journal) pack(e *Entry, number []byte, h head) ([]byte, error) {
 	short := storedEntry{Entry: *e, Targets: make([]storedTarget, len(e.Targets))}
 	short.Path, short.Type = shorten(e.Path), shorten(e.Type)
 	for i, t := range e.Targets {
-		t.Error, t.Answer = shorten(t.Error), shorten(t.Answer)
+		t.Error, t.Answer = excerpt(t.Error), excerpt(t.Answer)
 		short.Targets[i] = j.store(t)
 	}
 	text, err := json.Marshal(short)
@@ -367,6 +381,15 @@ func (j *Journal) unpack(number, record []byte) (e Entry, err error) {
 	}
 	e.Number, e.LogBytes = binary.BigEndian.Uint64(number), parseHead(record).bytes
 	return e, nil
+}
+
+// excerpt is like shorten for a text that only people read, and marks a cut.
+func excerpt(text string) string {
+	const ellipsis = "…"
+	if len(text) > maxTextBytes {
+		return strings.ToValidUTF8(text[:maxTextBytes-len(ellipsis)], "") + ellipsis
+	}
+	return text
 }
 
 func shorten(text string) string {

@@ -121,7 +121,11 @@ func (e *Exec) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, 
 		_ = p.kill() // this ends the processes that have ignored SIGTERM
 	}
 	timedOut := !stopped.IsZero() && timelimit.IsOver(ctx)
-	switch code := cmd.ProcessState.ExitCode(); {
+	code := cmd.ProcessState.ExitCode()
+	if d.Exited != nil && code >= 0 && stopped.IsZero() {
+		d.Exited(code)
+	}
+	switch {
 	case code == 0:
 		if timedOut {
 			fmt.Fprintf(e.stderr(d), "holdmail: exit code 0 after SIGTERM counts as accepted, but %v\n", timelimit.Error("end", timeout, d.Hook.Name))
