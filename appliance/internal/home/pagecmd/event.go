@@ -31,6 +31,7 @@ type outcome struct {
 	Tone    tone      `json:"tone"`
 	Tries   int       `json:"tries"`
 	Running time.Time `json:"running,omitzero"` // since when
+	Exit    string    `json:"exit,omitempty"`   // is the exit code of a script
 	// MadeUpBy is the number of the delivery that makes up for a failure.
 	MadeUpBy uint64 `json:"madeUpBy,omitempty"`
 }
@@ -54,6 +55,9 @@ func (s *server) row(e journal.Entry, m mask) row {
 
 func outcomeOf(t journal.Target) outcome {
 	o := outcome{State: deliverylog.AnswerText(t), Tries: t.Tries, Running: t.Running, MadeUpBy: t.MadeUpBy}
+	if t.Exited && t.Running.IsZero() {
+		o.Exit = fmt.Sprint(t.ExitCode)
+	}
 	switch alone := (journal.Entry{Targets: []journal.Target{t}}); {
 	case t.State == journal.Accepted:
 		o.State, o.Tone = strings.TrimSpace(o.State+" accepted"), good
@@ -81,16 +85,17 @@ type event struct {
 // result is what became of an event at one target.
 type result struct {
 	outcome
-	To           string    `json:"to"`
-	Error        string    `json:"error,omitempty"` // or the reason why it was not handed over
-	Answer       string    `json:"answer,omitempty"`
-	Stdout       string    `json:"stdout,omitempty"`
-	KeptBack     bool      `json:"keptBack,omitempty"`
-	Stderr       string    `json:"stderr,omitempty"`
-	Superseded   int       `json:"superseded,omitempty"`
-	Milliseconds int64     `json:"milliseconds"`
-	LastTry      time.Time `json:"lastTry,omitzero"`
-	NextTry      time.Time `json:"nextTry,omitzero"`
+	To           string      `json:"to"`
+	Error        string      `json:"error,omitempty"` // or the reason why it was not handed over
+	Answer       string      `json:"answer,omitempty"`
+	Stdout       string      `json:"stdout,omitempty"`
+	KeptBack     bool        `json:"keptBack,omitempty"`
+	Stderr       string      `json:"stderr,omitempty"`
+	Cut          journal.Cut `json:"cut"`
+	Superseded   int         `json:"superseded,omitempty"`
+	Milliseconds int64       `json:"milliseconds"`
+	LastTry      time.Time   `json:"lastTry,omitzero"`
+	NextTry      time.Time   `json:"nextTry,omitzero"`
 }
 
 // colour matches the codes with which scripts colour their output.
@@ -142,7 +147,7 @@ func resultOf(t journal.Target, m mask) result {
 	}
 	r := result{
 		outcome: outcomeOf(t), To: m.show(t.To), Answer: output(t.Answer), Stdout: output(t.Stdout), Stderr: output(t.Stderr), Superseded: t.Superseded,
-		Milliseconds: t.Took.Milliseconds(), LastTry: t.LastTry, KeptBack: t.KeptBack,
+		Milliseconds: t.Took.Milliseconds(), LastTry: t.LastTry, KeptBack: t.KeptBack, Cut: t.Cut,
 	}
 	if t.To == "" {
 		r.To = "the usual target of pull"

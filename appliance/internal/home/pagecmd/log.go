@@ -71,6 +71,12 @@ func (l *logReader) request(ctx context.Context, number uint64) (history.Request
 	})
 }
 
+// lacks reports whether the log can be read, and has no delivery with a number.
+func (l *logReader) lacks(ctx context.Context, number uint64) bool {
+	found, err := l.list(ctx, query{before: number + 1, limit: 1})
+	return err == nil && versionIn(found, number) == ""
+}
+
 // askLog is like ask for a function that reads either log.
 func askLog[T any](l *logReader, read func(deliverylog.Log) (T, error)) (T, error) {
 	return ask(l, read, func() (none T, _ error) {

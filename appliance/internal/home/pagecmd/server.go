@@ -40,6 +40,7 @@ type server struct {
 	log       *logReader
 	relay     *relayWatch
 	checks    checks
+	searches  searches
 	hooksFile string
 
 	replaying sync.RWMutex // has a reader for each replay that runs
@@ -76,6 +77,7 @@ func newServer(ctx context.Context, f deliverylog.Flags) (*server, error) {
 func (s *server) handler() http.Handler {
 	return s.page.Handler(map[string]http.HandlerFunc{
 		"GET /state":                    s.answer(s.sendState),
+		"GET /newer":                    s.answer(s.sendNewer),
 		"GET /events/{number}":          s.answer(s.sendEvent),
 		"GET /events/{number}/body":     s.answer(s.sendPart),
 		"GET /events/{number}/download": s.answer(s.sendBody),
@@ -86,6 +88,9 @@ func (s *server) handler() http.Handler {
 // errNumber means that a call has something else in the place of a number.
 var errNumber = errors.New("want a number")
 
+// errNoEvent means that a call names an event that the log does not have.
+var errNoEvent = errors.New("there is no such event in the log")
+
 // answer returns a handler that sends the error of a call as text, which the page shows.
 func (s *server) answer(call func(http.ResponseWriter, *http.Request) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -95,6 +100,8 @@ func (s *server) answer(call func(http.ResponseWriter, *http.Request) error) htt
 		switch err := call(w, r.WithContext(ctx)); {
 		case errors.Is(err, errNumber):
 			http.Error(w, err.Error(), http.StatusBadRequest)
+		case errors.Is(err, errNoEvent):
+			http.Error(w, err.Error(), http.StatusNotFound)
 		case err != nil && s.ctx.Err() != nil:
 			http.Error(w, "holdmail hook page has ended. Run it again to go on.", http.StatusServiceUnavailable)
 		case err != nil:
@@ -174,6 +181,8 @@ type state struct {
 	Hooks    []string `json:"hooks,omitempty"`    // has labels
 	Events   []row    `json:"events"`             // is null if the log cannot be read
 	HasOlder bool     `json:"hasOlder"`
+	// IsSearching means that the search has yet to look at older events. The next call goes on with it.
+	IsSearching bool `json:"isSearching,omitempty"`
 	// Findings has the problems and hints of doctor home at the time Checked.
 	Findings []card    `json:"findings,omitempty"`
 	Checked  time.Time `json:"checked,omitzero"`
@@ -185,20 +194,21 @@ type state struct {
 	Open string `json:"open,omitempty"`
 }
 
-// sendState reads the parameters hook, failed and before for the list, and event for the number of the open event.
+// sendState reads the parameters hook, failed, search and before for the list, and event for the number of the open event.
 func (s *server) sendState(w http.ResponseWriter, r *http.Request) error {
-	before, errBefore := parseNumber(r.FormValue("before"))
-	open, errOpen := parseNumber(r.FormValue("event"))
-	if err := cmp.Or(errBefore, errOpen); err != nil {
-		return err
-	}
 	var now state
+	before, err := parseNumber(r.FormValue("before"))
+	if err != nil {
+		now.Problems = append(now.Problems, "The address names no place in the list, so these are the newest events.")
+	}
+	open, _ := parseNumber(r.FormValue("event")) // the call for the event reports a wrong one
 	hooks, errHooks := s.readHooks()
 	for _, h := range hooks {
 		now.Hooks = append(now.Hooks, s.label(h.Name, hookhash.Text(h.ID)))
 	}
-	q := query{hook: s.nameOf(r.FormValue("hook")), failed: r.FormValue("failed") != "", before: before, limit: screenRows + 1}
-	entries, errList := s.log.list(r.Context(), q)
+	chosen := s.choiceOf(r)
+	entries, isSearching, errList := s.screen(r.Context(), chosen, before)
+	now.IsSearching = isSearching
 	known := s.knownHooks()
 	m := maskFor(known, entries...)
 	if errHooks != nil {
@@ -211,7 +221,7 @@ func (s *server) sendState(w http.ResponseWriter, r *http.Request) error {
 		now.Open = s.versionAt(r.Context(), open, entries)
 	}
 	if len(entries) == 0 {
-		now.First = firstCommands(hooks, q.hook)
+		now.First = firstCommands(hooks, chosen.hook)
 	}
 	now.HandsOver = localserver.Listens(s.log.socket())
 	if errors.Is(errList, errStuck) {
@@ -260,6 +270,9 @@ func (s *server) openNumber(ctx context.Context, text string) (e journal.Entry, 
 		return e, d, m, err
 	}
 	found, err := s.log.request(ctx, number)
+	if err != nil && s.log.lacks(ctx, number) {
+		err = errNoEvent
+	}
 	if err != nil {
 		return e, d, m, err
 	}
