@@ -279,13 +279,13 @@ func morning() []sent {
 		}}
 	}
 	shop := func(minutes int, kind string) sent { return sent{hook: "shop", kind: kind, received: at(minutes)} }
-	deployed, skipped, superseded := journal.Target{State: journal.Accepted, Status: 200, Tries: 1}, journal.Target{State: journal.Skipped}, journal.Target{State: journal.Superseded}
+	deployed, skipped, superseded := journal.Target{State: journal.Accepted, Status: 200, Tries: 1, Exited: true}, journal.Target{State: journal.Skipped}, journal.Target{State: journal.Superseded}
 	ping := push(2, skipped)
 	ping.kind = "ping"
 	return []sent{
 		ping, push(5, deployed), shop(11, "customer.created"), shop(12, "invoice.paid"), push(26, superseded), push(28, deployed), push(41, skipped), shop(47, "invoice.paid"),
 		push(58, journal.Target{
-			State: journal.SetAside, Tries: 6, Took: 8412 * time.Millisecond, LastTry: at(118), Error: "exit status 1",
+			State: journal.SetAside, Tries: 6, Took: 8412 * time.Millisecond, LastTry: at(118), Error: "exit status 1", Exited: true, ExitCode: 1,
 			Stderr: "building the site\n\x1b[31merror\x1b[0m: posts/may.md: no such layout \"psot\"\n",
 		}),
 		shop(83, "charge.refunded"), shop(121, "invoice.paid"),
@@ -322,7 +322,7 @@ func TestThePageFitsADesktopAndAPhone(t *testing.T) {
 		return b.eval("getComputedStyle(document.body).backgroundColor")
 	}
 	b.sees("#row-9 td:last-child", "^9$")
-	shoot("hook-page-phone-list.png", 360, 900, "dark")
+	shoot("hook-page-phone-list.png", 320, 900, "dark")
 	b.click("#row-9")
 	b.sees("#results", `error: posts/may.md: no such layout "psot"`)
 	b.click("#lines button")

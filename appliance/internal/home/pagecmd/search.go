@@ -18,7 +18,7 @@ import (
 const (
 	// searchBudget is how many bytes of requests one call opens, so that the page shows the first matches early. A small
 	// request counts as minSearchCost.
-	searchBudget  = 32 << 20
+	searchBudget  = 8 << 20
 	minSearchCost = 32 << 10
 	maxSearches   = 8 // that are remembered
 )

@@ -24,6 +24,14 @@ func (b *tab) showStatus(t testing.TB, r *relay) {
 	b.sees(t, "#version", "running for")
 }
 
+// checkLookIn is like checkLook, but only in Chromium. The driver cannot change the colour scheme of Firefox.
+func checkLookIn(t *testing.T, browser string, b *tab, state string) {
+	t.Helper()
+	if browser == "chromium" {
+		checkViews(t, b, state, [][]string{{"320", "light"}, {"1100", "dark"}})
+	}
+}
+
 func TestTheStatusPageSaysWhichTimeItsCountsCover(t *testing.T) {
 	t.Parallel()
 	inEachBrowser(t, func(t *testing.T, browser string) {
@@ -55,7 +63,7 @@ func TestTheStatusPageSaysWhichTimeItsCountsCover(t *testing.T) {
 		b.showStatus(t, r)
 		b.sees(t, "#day", "may be missing: the relay did not stop cleanly")
 		b.sees(t, "#week", "may be missing: the relay did not stop cleanly")
-		checkLook(t, b, "status-gap")
+		checkLookIn(t, browser, b, "status-gap")
 	})
 }
 
@@ -87,7 +95,7 @@ func TestAFullMailboxStaysAHintOnTheStatusPageUntilItIsRead(t *testing.T) {
 			if got := b.text(t, "#verdict, #hints"); strings.Contains(got, "lack of room") || strings.Contains(got, "was full") {
 				t.Errorf("the %s relay still shows past refusals: %s", access, got)
 			}
-			checkViews(t, b, "status-full-"+access, [][]string{{"320", "light"}})
+			checkLookIn(t, browser, b, "status-full-"+access)
 
 			if _, err := r.connections(t, 1)[0].drain(ann); err != nil {
 				t.Fatal(err)
@@ -131,7 +139,7 @@ func TestTheHookPageSearchesPagesAndTellsHowAScriptEnded(t *testing.T) {
 			b.do(t, "click", step[0])
 			eventually(t, time.Minute, func() (bool, string) { return b.text(t, first) == step[1], step[0] + " leads to " + b.text(t, first) })
 		}
-		checkLook(t, b, "hooks-list")
+		checkLookIn(t, browser, b, "hooks-list")
 
 		b.do(t, "click", "#search")
 		b.do(t, "type", "GUEST-7.")
@@ -141,7 +149,7 @@ func TestTheHookPageSearchesPagesAndTellsHowAScriptEnded(t *testing.T) {
 
 		b.do(t, "evaluate", "choose({ event: 1 })")
 		b.sees(t, "#results", "400 refused exit code 65", "Answer (its end was cut off)", "(its start was cut off)\n…", "Standard error\nwhole")
-		checkLook(t, b, "hooks-event")
+		checkLookIn(t, browser, b, "hooks-event")
 		for _, wrong := range []string{"999", "abc", "0"} {
 			b.do(t, "evaluate", "choose({ event: '' })")
 			b.do(t, "evaluate", fmt.Sprintf("choose({ event: %q })", wrong))
