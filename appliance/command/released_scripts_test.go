@@ -156,8 +156,8 @@ func TestReleasedDismissalOfAMissingFieldHolds(t *testing.T) {
 		h.unpack(t, "field.tar.gz")
 		relay := h.serve(t, "ARCHON_DIDCOMM_DB=memory")
 		report, stderr, _ := h.try(t, "doctor", "home", "--relay", relay, "--exec", "/bin/cat", "--any-computer") // it finds problems
-		if !bytes.Contains(report, []byte("hook blog: the field")) || bytes.Contains(report, []byte("hook site: the field")) {
-			t.Errorf("doctor:\n%s%s\nwant the missing field of the hook blog, and not the dismissed one of site", report, stderr)
+		if !bytes.Contains(report, []byte("WRONG hook blog: the field")) || !bytes.Contains(report, []byte("hint  hook site: the field")) {
+			t.Errorf("doctor:\n%s%s\nwant the missing field of the hook blog, and the dismissed one of site as a hint", report, stderr)
 		}
 	})
 }

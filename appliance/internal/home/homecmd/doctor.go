@@ -17,7 +17,7 @@ import (
 // Doctor finds out what is wrong with this home computer. On Linux, package relaycmd adds the relay of this machine.
 type Doctor struct {
 	What    string `arg:"" optional:"" enum:"all,relay,home" default:"all" help:"What to check: ${checked=relay is the relay on this machine, and home is what this computer needs to fetch webhooks; the default is whichever this machine has}."`
-	Dismiss bool   `help:"Stop reporting past events that you have seen, and turn the checks that cannot pass on this machine into hints."`
+	Dismiss bool   `help:"Stop reporting past events that you have seen, and turn the problems that you accept into hints."`
 	pullcmd.Check
 }
 

@@ -40,6 +40,7 @@ const idleTimeout = 3 * time.Minute
 // the store has stopped writing and a service manager will start the relay again.
 func (a *Appliance) Serve(ctx context.Context) error {
 	limitHeap(a.config)
+	a.counters.traffic.Begin()
 	requests, cancelRequests := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancelRequests()
 	server := a.server(requests)

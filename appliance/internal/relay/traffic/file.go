@@ -27,7 +27,7 @@ type saved struct {
 // Open returns a Counter that continues the counts in the file at path. If it cannot read the
 // file, it returns an error and a Counter that begins now. With an empty path it uses no file.
 func Open(path string) (*Counter, error) {
-	t := &Counter{path: path, start: time.Now()}
+	t := &Counter{path: path, start: time.Now(), inFile: -1}
 	if path == "" {
 		return t, nil
 	}
@@ -65,22 +65,18 @@ func (t *Counter) resume(s saved) {
 	}
 }
 
+// Begin marks the file of an earlier run, so that it does not claim a clean stop after a crash. Call it before Run.
+func (t *Counter) Begin() {
+	if !t.since.IsZero() {
+		t.saveNews()
+	}
+}
+
 // Run saves the counts after each hour in which they have changed, and when ctx ends. A crash loses the counts of an hour at
 // most, and the next run reports a gap.
 func (t *Counter) Run(ctx context.Context) error {
 	if t.path == "" {
 		return nil
-	}
-	inFile := int64(-1) // how many events of this run the file has
-	saveNews := func() {
-		h := t.History()
-		events := h.TotalDeposits + h.TotalRefusals
-		if events != inFile && t.save(saved{h, time.Now().UTC()}) == nil { // the disk may be full, and the next hour tries again
-			inFile = events
-		}
-	}
-	if !t.since.IsZero() { // the file must not go on claiming a clean stop
-		saveNews()
 	}
 	tick := time.NewTicker(time.Hour)
 	defer tick.Stop()
@@ -89,8 +85,17 @@ func (t *Counter) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return t.save(saved{History: t.History()})
 		case <-tick.C:
-			saveNews()
+			t.saveNews()
 		}
+	}
+}
+
+// saveNews saves the counts unless this run has saved the same.
+func (t *Counter) saveNews() {
+	h := t.History()
+	events := h.TotalDeposits + h.TotalRefusals
+	if events != t.inFile && t.save(saved{h, time.Now().UTC()}) == nil { // the disk may be full, and the next hour tries again
+		t.inFile = events
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 func run(t *testing.T, path string, stopsCleanly bool, use func(*Counter)) {
 	t.Helper()
 	c := openTraffic(t, path)
+	c.Begin()
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error)
 	go func() { ended <- c.Run(ctx) }()

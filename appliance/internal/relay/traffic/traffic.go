@@ -24,6 +24,8 @@ type Counter struct {
 	since time.Time // when counting began; zero if that was at start
 	gaps  []status.Gap
 
+	inFile int64 // how many events of this run are saved; -1 before the first write
+
 	mu    sync.Mutex // guards the fields below
 	hours [week]hourly
 	total hourly // the counts since start

@@ -54,10 +54,6 @@ func TestTheStatusPageSaysWhichTimeItsCountsCover(t *testing.T) {
 			t.Errorf("after a clean stop the chart says %q, want the webhook and no gap", got)
 		}
 
-		eventually(t, time.Minute, func() (bool, string) {
-			text, _ := os.ReadFile(filepath.Join(r.Dir, "traffic.json"))
-			return strings.Contains(string(text), `"running"`), "the start has not marked the file"
-		})
 		r.kill(t)
 		r.start(t)
 		b.showStatus(t, r)
