@@ -73,7 +73,7 @@ func (p *Page) Handler(calls map[string]http.HandlerFunc) http.Handler {
 // protect refuses requests for another host, which come from a page whose domain leads to this machine
 // (DNS rebinding). All other responses get the headers of Isolate.
 func protect(document string, next http.Handler) http.Handler {
-	policy := PolicyOf(document)
+	policy := PolicyOf(document) + "; media-src blob:" // only the script can make such a URL
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !isLocal(r.Host) {
 			http.Error(w, "open this page at 127.0.0.1", http.StatusMisdirectedRequest)
