@@ -6,11 +6,11 @@ import (
 	"archive/zip"
 	"bytes"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -107,7 +107,7 @@ func checkInboxAttaching(t *testing.T, b *tab) {
 	b.sees(t, "#summary", "1 match")
 	b.do(t, "click", "#rows button")
 	b.sees(t, "#reading", "You to Benita", "File: wrong", "Hello")
-	b.finds(t, "document.querySelectorAll('#rows input, #delete:not([hidden])').length", "0")
+	b.finds(t, "document.getElementById('unread').hidden", "true")
 }
 
 func checkInboxZIP(t *testing.T, b *tab) {
@@ -144,7 +144,9 @@ func checkInboxLongFetch(t *testing.T, b *tab) {
 	}
 	proxy, next := proxytest.To(r.URL), make(chan struct{})
 	slow := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
-		if strings.HasSuffix(request.URL.Path, "/remove") {
+		body, _ := io.ReadAll(request.Body) // the relay refuses a part of it
+		request.Body = io.NopCloser(bytes.NewReader(body))
+		if bytes.Contains(body, []byte(`"after"`)) && !bytes.Contains(body, []byte(`"wait"`)) {
 			<-next
 		}
 		proxy.ServeHTTP(w, request)
@@ -152,7 +154,8 @@ func checkInboxLongFetch(t *testing.T, b *tab) {
 	defer slow.Close()
 	finish := sync.OnceFunc(func() { close(next) })
 	defer finish()
-	link, _ := ann.inbox(t, "--max-answer", "2mb", "--relay", slow.URL)
+	link, command := ann.inbox(t, "--max-answer", "2mb", "--relay", slow.URL)
+	defer command.Process.Kill() // the proxy would wait for the end of a long poll
 	b.do(t, "open", link)
 	b.sees(t, "header", "Fetching… 1.2 MiB")
 	next <- struct{}{}

@@ -177,10 +177,8 @@ func checkInboxReplies(t *testing.T, b *tab) {
 	b.do(t, "type", "late")
 	b.do(t, "click", "#send")
 	b.sees(t, "#turns", "waiting")
-	b.sees(t, "#waiting", "1 message waits for Ben", "only while holdmail inbox runs")
-	b.do(t, "click", "#waiting summary")
-	b.sees(t, "#waiting", "cannot be reached")
-	b.finds(t, "[...document.querySelectorAll('.bad')].map((e) => e.innerText).join('')", "")
+	b.sees(t, "#outbox", "1 message waits", "To Ben", "only while holdmail inbox runs", "cannot be reached")
+	b.finds(t, "[...document.querySelectorAll('.bad')].some((e) => e.innerText && !e.innerText.includes('fetching from'))", "false")
 	b.finds(t, "document.getElementById('draft').value", "")
 	ann.must(t, "outbox", "--cancel", "all")
 	b.sees(t, "#turns", "cancelled")
@@ -190,13 +188,13 @@ func checkInboxReplies(t *testing.T, b *tab) {
 		b.sees(t, "#turns", text)
 		b.finds(t, draftText, "")
 	}
-	b.sees(t, "#waiting", "2 messages wait for Ben")
+	b.sees(t, "#outbox", "2 messages wait")
 	b.do(t, "evaluate", "document.querySelector('#turns button').click()")
 	b.sees(t, "#turns li", "cancelled")
-	b.sees(t, "#waiting", "1 message waits")
+	b.sees(t, "#outbox", "1 message waits")
 	command.Process.Signal(os.Interrupt)
 	command.prints(t, "run: holdmail outbox --send")
-	b.sees(t, "#problem", "does not respond")
+	b.sees(t, "#problem", "run holdmail inbox for a new one")
 }
 
 func checkInboxContacts(t *testing.T, b *tab) {
@@ -208,11 +206,13 @@ func checkInboxContacts(t *testing.T, b *tab) {
 	b.sees(t, "#notices", "Ben announces a new address") // although that message is not open
 	b.chooseRow(t, "a line")
 	b.sees(t, "#notices", "to keep the old address")
+	b.finds(t, "document.getElementById('notices').innerText.match(/a new address/g).length", "1")
 	b.finds(t, "document.querySelector('#text button')?.click(), [...document.querySelectorAll('#text .text')].map((e) => e.textContent.length)", "9996,4004,10000,2000")
 	b.do(t, "click", "#draft")
 	b.do(t, "type", "the PIN")
 	ann.must(t, "contact", "add", "--replace", "Ben", string(ben.DID))
 	b.sees(t, "#advice", "former address")
+	b.finds(t, "document.getElementById('notices').innerText.includes('--replace')", "false")
 	b.do(t, "click", "#write")
 	b.sees(t, "#draft", "the PIN")
 
@@ -355,8 +355,8 @@ func TestTheInboxIsAccessibleInEachState(t *testing.T) {
 	press("Tab", "Enter")
 	b.sees(t, "main", "waiting", "1 message waits")
 	look("conversation")
-	b.do(t, "click", "#waiting summary")
 	b.do(t, "click", "#fetch")
+	b.sees(t, "#fetched", "has failed")
 	b.sees(t, "#notices", "Dismiss")
 	look("warning")
 	b.do(t, "click", "#notices button")

@@ -44,6 +44,10 @@ const (
 	// attachments sets and removes it. If the removal is lost, the next read prints the message once more.
 	Unsaved Mark = unopenedFolder + "/*" + unsavedSuffix
 
+	// Unread means that the owner wants the inbox page to list a message as new. The page alone sets and removes it. No read
+	// prints the message for it, because a bot must not act twice.
+	Unread Mark = unopenedFolder + "/*" + unreadSuffix
+
 	// Former means that a message was first shown when its sender had become a contact's former DID. Whoever numbers the
 	// message sets it, and it stays.
 	Former Mark = formerFolder + "/*"
@@ -57,7 +61,10 @@ const (
 	checked Mark = sendersFolder + "/*" + partsSuffix + "/checked"
 )
 
-const unsavedSuffix = ".unsaved"
+const (
+	unsavedSuffix = ".unsaved"
+	unreadSuffix  = ".unread"
+)
 
 // completedText is the content of a Retry mark if late parts have completed a file, or if a file is saved late.
 const completedText = "completed"

@@ -37,6 +37,9 @@ func (in Inbox) UnsavedIDs() map[string]bool {
 	return withSuffix(in.path(unopenedFolder), unsavedSuffix)
 }
 
+// UnreadIDs returns the ids of the entries that have the mark Unread.
+func (in Inbox) UnreadIDs() map[string]bool { return withSuffix(in.path(unopenedFolder), unreadSuffix) }
+
 // HasNew reports whether there is an entry that has not been shown, or only without its content. It writes nothing.
 func (in Inbox) HasNew() bool {
 	waiting, _ := in.waiting() // a folder that cannot be read has nothing to show

@@ -1,13 +1,14 @@
 package inboxcmd
 
 import (
-	"crypto/rand"
 	"errors"
 	"io"
 	"net/http"
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/google/uuid"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
@@ -35,8 +36,8 @@ type ticket struct {
 	Refusal string `json:"refusal"` // why the draft cannot be sent, or ""
 }
 
-// outcome is the result of an attempt. The state is sent.Unknown if this run of the command has not issued its token,
-// or has forgotten it. Such a token sends nothing, and the page asks the owner before it makes a new attempt.
+// outcome is the result of an attempt. A token that this run of the command has not issued, or has forgotten, sends nothing.
+// Its state is sent.Unknown unless a copy shows what has become of it, and the page then asks the owner before a new attempt.
 type outcome struct {
 	State  sent.State `json:"state"`
 	Reason string     `json:"reason"`
@@ -44,7 +45,7 @@ type outcome struct {
 
 // attempt is one Send of a draft. The first of submit and end decides its outcome, and all later calls repeat that.
 type attempt struct {
-	token      string
+	token      string // is also the id of the message
 	to         contacts.Contact
 	submission sending.Submission
 	transfer   transfer
@@ -86,7 +87,7 @@ func (l *attempts) find(token string) *attempt {
 
 // prepare checks a draft, asks the recipient's relay if its files are large, and issues a token. It sends nothing.
 func (s *server) prepare(d draft) (ticket, error) {
-	a := &attempt{token: rand.Text()}
+	a := &attempt{token: uuid.NewString()}
 	if err := s.plan(a, d); err != nil {
 		return ticket{a.token, s.report(a, sent.NotSent, err).Reason}, nil
 	}
@@ -106,7 +107,7 @@ func (s *server) plan(a *attempt, d draft) error {
 	if a.to, content.Thread, err = s.recipientOf(d); err != nil {
 		return err
 	}
-	a.submission, err = s.writer.Prepare(s.ctx, a.to, content)
+	a.submission, err = s.writer.Prepare(s.ctx, a.token, a.to, content)
 	return err
 }
 
@@ -134,13 +135,24 @@ func (s *server) end(token string) (outcome, error) {
 func (s *server) decide(token string, try func(*attempt) (sent.State, error)) outcome {
 	a := s.attempts.find(token)
 	if a == nil {
-		return outcome{State: sent.Unknown}
+		return s.outcomeOfCopy(token)
 	}
 	a.once.Do(func() {
 		state, err := try(a)
 		a.outcome, a.submission = s.report(a, state, err), sending.Submission{}
 	})
 	return a.outcome
+}
+
+// outcomeOfCopy returns the outcome of an attempt that an earlier run may have made.
+func (s *server) outcomeOfCopy(token string) outcome {
+	switch state := s.mailbox.StateOf(token); {
+	case state == sent.Sent:
+		return outcome{State: sent.Sent}
+	case state.IsOpen():
+		return outcome{State: sent.Waiting}
+	}
+	return outcome{State: sent.Unknown}
 }
 
 // report returns an outcome. A failure also becomes a notice, because the owner may have left the draft or closed the tab.
@@ -161,7 +173,7 @@ func (s *server) report(a *attempt, state sent.State, err error) outcome {
 		what += " to " + recipientName(a.to.Name, a.to.DID)
 	}
 	cli.Warn("%s was not sent: %v", what, err)
-	s.notices.keep(pageNotice{Text: what + " was not sent: " + result.Reason, IsWarning: true, Token: a.token})
+	s.notices.keep(keptNotice{pageNotice: pageNotice{Text: what + " was not sent: " + result.Reason, IsWarning: true, Token: a.token}})
 	return result
 }
 

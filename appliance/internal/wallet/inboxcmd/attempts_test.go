@@ -56,8 +56,8 @@ func TestOldAttemptsAreForgottenAndSendNothingAgain(t *testing.T) {
 	for range 3 {
 		prepare()
 	}
-	for _, token := range []string{done, unused} {
-		want(t, "a forgotten token", [2]sent.State{o.submit(token, nil).State, o.end(token)}, [2]sent.State{sent.Unknown, sent.Unknown})
+	for token, state := range map[string]sent.State{done: sent.Sent, unused: sent.Unknown} { // the first has a copy
+		want(t, "a forgotten token", [2]sent.State{o.submit(token, nil).State, o.end(token)}, [2]sent.State{state, state})
 	}
 	want(t, "the end of the attempt that was running", o.end(running), sent.NotSent)
 	want(t, "messages", len(ben.got), 1)
@@ -67,9 +67,9 @@ func TestADraftIsRefusedBeforeAnyFileMoves(t *testing.T) {
 	o := newOwner(t)
 	o.meet("ben").hasForm.Store(true)
 	for reason, files := range map[string][]draftFile{
-		"the limit is 55 MB, because it has no more room for one sender": {{"a", 56e6, 0}},
-		"no relay takes more than 500 MB":                                {{"a", math.MaxUint, 0}, {"b", math.MaxUint, 0}},
-		"attach their folder instead":                                    make([]draftFile, 1001),
+		"it has 56 MB, and the limit is 55 MB": {{"a", 56e6, 0}},
+		"no relay takes more than 500 MB":      {{"a", math.MaxUint, 0}, {"b", math.MaxUint, 0}},
+		"attach their folder instead":          make([]draftFile, 1001),
 	} {
 		got := wallettest.Ask[ticket](t, o.page, "prepare", draft{Contact: "ben", Files: files})
 		if !strings.HasSuffix(got.Refusal, reason) {

@@ -21,7 +21,7 @@ type conversationQuery struct {
 // conversation is the result of a step for a conversationQuery.
 type conversation struct {
 	Turns        []turn   `json:"turns"`        // newest first
-	UnreadBefore []string `json:"unreadBefore"` // the ids of the unread messages that are older than the open one, oldest first
+	UnreadBefore []string `json:"unreadBefore"` // the ids of the unread messages that are older than the open one and not marked so, oldest first
 	HasAllUnread bool     `json:"hasAllUnread"`
 	IsComplete   bool     `json:"isComplete"`
 	HasEarlier   bool     `json:"hasEarlier"`
@@ -67,7 +67,7 @@ func (x *index) conversation(q conversationQuery) (conversation, error) {
 	for i, it := range items {
 		letters[i] = it.letter()
 		letters[i].New = it.unread || it.ID == q.BackTo
-		if it.unread && open != nil && newestFirst(open, it) < 0 {
+		if it.unread && !it.isMarked && open != nil && newestFirst(open, it) < 0 {
 			result.UnreadBefore = append(result.UnreadBefore, it.ID)
 		}
 	}

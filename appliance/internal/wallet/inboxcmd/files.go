@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -25,12 +26,16 @@ const maxPictureBytes = 16 << 20
 // pictureName matches the name of a file that its reader expects to see as a picture.
 var pictureName = lazy.Regexp(`(?i)\.(avif|bmp|dng|gif|hei[cf]|jpe?g|jxl|png|svg|tiff?|webp)$`)
 
+// videoName is like pictureName for a video.
+var videoName = lazy.Regexp(`(?i)\.(3gp|m4v|mkv|mov|mp4|webm)$`)
+
 // file is an attachment.
 type file struct {
 	Name    string `json:"name"`
 	SaveAs  string `json:"saveAs"`
 	Bytes   int64  `json:"bytes"`
 	Picture string `json:"picture"` // the media type that its bytes have, if the page may show it
+	Video   string `json:"video"`   // likewise, if the page may play it
 	Unshown string `json:"unshown"` // why a picture is not shown
 	Problem string `json:"problem"` // why there is no download
 }
@@ -39,21 +44,28 @@ func fileOf(a letter.Attachment) file {
 	f := file{SaveAs: inbox.HarmlessName(a.Name), Bytes: a.Bytes, Problem: problemOf(a)}
 	f.Name = cmp.Or(line(a.Name, maxFileName), f.SaveAs)
 	start, unshown := a.Content, "the page shows only JPEG, PNG, GIF and WebP"
-	if a.Parts != nil && a.Bytes > maxPictureBytes {
+	isLarge := a.Parts != nil && a.Bytes > maxPictureBytes
+	if isLarge {
 		unshown = "it is larger than 16 MiB"
-	} else if a.Parts != nil {
+	}
+	if a.Parts != nil && (!isLarge || videoName().MatchString(f.SaveAs)) {
 		var err error
 		if start, err = a.Parts.Open(0); err != nil {
 			f.Problem = displayname.Line(err.Error())
 		}
 	}
-	switch mediaType := http.DetectContentType(start); mediaType {
-	case "image/jpeg", "image/png", "image/gif", "image/webp":
+	isISOMedia := len(start) >= 8 && string(start[4:8]) == "ftyp" // the detection misses the brands of many phones
+	switch mediaType := http.DetectContentType(start); {
+	case !isLarge && slices.Contains([]string{"image/jpeg", "image/png", "image/gif", "image/webp"}, mediaType):
 		f.Picture = mediaType
-	default:
-		if strings.HasPrefix(a.MediaType, "image/") || pictureName().MatchString(f.SaveAs) {
-			f.Unshown = unshown
-		}
+	case isISOMedia && videoName().MatchString(f.SaveAs):
+		f.Video = "video/mp4"
+	case mediaType == "video/webm":
+		f.Video = mediaType
+	case strings.HasPrefix(a.MediaType, "image/") || pictureName().MatchString(f.SaveAs):
+		f.Unshown = unshown
+	case mediaType == "video/mp4":
+		f.Video = mediaType
 	}
 	return f
 }

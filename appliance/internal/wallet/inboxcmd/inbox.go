@@ -35,8 +35,9 @@ type Inbox struct {
 
 // Help is shown below the summary of the command.
 func (Inbox) Help() string {
-	return `The page fetches your mail when it loads, and when you press "Get new mail". Only this computer can open it. For a
-computer without a screen, here called pi, run this on your laptop, and open the link that it prints:
+	return `New mail appears while the page is visible, and stays at the relay until you open a message or press "Get new mail".
+Only this computer can open the page. For a computer without a screen, here called pi, run this on your laptop, and open
+the link that it prints:
 
     ssh -t -o ExitOnForwardFailure=yes -L 127.0.0.1:4242:127.0.0.1:4242 pi holdmail inbox --port 4242`
 }
@@ -103,6 +104,7 @@ func (s *server) serve(ctx context.Context, l net.Listener) error {
 	} else {
 		running.Go(func() { retrier.Follow(ctx) })
 		running.Go(func() { s.fetches.run(ctx, s.fetchOnce) })
+		running.Go(func() { s.fetches.watchWhileSeen(ctx, s.mailbox.Watch) })
 	}
 	running.Go(func() { localserver.Serve(ctx, l, s.page.Handler(s.routes()), slog.Default()) })
 	for times.Sleep(ctx, pollInterval) == nil {

@@ -57,6 +57,7 @@ type item struct {
 	inbox.Entry
 	own      *sent.Entry // nil for a received message; a copy's Entry has only ID and Arrived
 	unread   bool
+	isMarked bool    // it is unread only because the owner has marked it so
 	listedIn int     // the version of the index that has last found the entry
 	named    *did.ID // the sender in its header; nil until that is read
 	*gist            // nil until the envelope is opened
@@ -118,9 +119,10 @@ func (x *index) reload() error {
 	x.items = slices.DeleteFunc(x.items, func(it *item) bool { return it.listedIn != x.version })
 	maps.DeleteFunc(x.byID, func(_ string, it *item) bool { return it.listedIn != x.version })
 	slices.SortFunc(x.items, newestFirst)
-	isUnread := x.mailbox.Unread()
+	isUnread, isMarked := x.mailbox.Unread(), x.mailbox.MarkedUnread()
 	for _, it := range x.items {
-		it.unread = isUnread(it.Entry)
+		it.unread = isUnread(it.Entry) || isMarked[it.ID]
+		it.isMarked = isMarked[it.ID] && !isUnread(it.Entry)
 	}
 	return nil
 }

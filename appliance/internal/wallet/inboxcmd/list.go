@@ -7,16 +7,20 @@ import (
 
 // listQuery asks for the newest messages that have all words of a search, which may be empty.
 type listQuery struct {
-	Search  string `json:"search"`
-	OnlyNew bool   `json:"onlyNew"` // the open message stays, although it is read by now
-	Count   int    `json:"count"`
-	Open    string `json:"open"` // the id of the open message, or ""
+	Search    string `json:"search"`
+	OnlyNew   bool   `json:"onlyNew"` // the open message stays, although it is read by now
+	Count     int    `json:"count"`
+	Open      string `json:"open"` // the id of the open message, or ""
+	WithIDs   bool   `json:"withIDs"`
+	IsVisible bool   `json:"isVisible"` // somebody may see the page
 }
 
 // list is the result of a step for a listQuery.
 type list struct {
 	Rows     []row     `json:"rows"`
 	Matches  int       `json:"matches"`
+	IDs      []string  `json:"ids"`  // of all matches, if the query asks for them
+	Hint     string    `json:"hint"` // why the search cannot match
 	Left     int       `json:"left"` // the messages that further steps must open
 	Total    int       `json:"total"`
 	Unread   int       `json:"unread"`
@@ -38,7 +42,7 @@ func (x *index) list(q listQuery) (list, error) {
 	if err := x.begin(); err != nil {
 		return list{}, err
 	}
-	result := list{Rows: []row{}, Total: len(x.items), Contacts: []address{}}
+	result := list{Rows: []row{}, IDs: []string{}, Total: len(x.items), Contacts: []address{}}
 	if q.Open != "" {
 		result.Open, result.OpenGone = x.openRow(q.Open)
 	}
@@ -51,7 +55,8 @@ func (x *index) list(q listQuery) (list, error) {
 			result.Problem = "The search leaves out your own messages: " + displayname.Line(own.err.Error())
 		}
 	}
-	match := x.matcher(q.Search)
+	match, hint := x.matcher(q.Search)
+	result.Hint = hint
 	for _, it := range items {
 		if it.unread {
 			result.Unread++
@@ -64,6 +69,9 @@ func (x *index) list(q listQuery) (list, error) {
 		}
 		if matches {
 			result.Matches++
+		}
+		if matches && q.WithIDs {
+			result.IDs = append(result.IDs, it.ID)
 		}
 		isWanted := matches && result.Matches <= q.Count
 		if !ok || (isWanted && !x.load(it)) {
@@ -84,12 +92,17 @@ func (x *index) list(q listQuery) (list, error) {
 
 // openRow returns the row of a message or a copy, or nil if that is gone or left for another step.
 func (x *index) openRow(id string) (_ *row, isGone bool) {
-	it := x.byID[id]
-	if it == nil {
-		it = x.currentCopies().byID[id]
-	}
+	it := x.itemOf(id)
 	if it == nil || !x.load(it) {
 		return nil, it == nil
 	}
 	return new(it.row.at(*it)), false
+}
+
+// itemOf returns the item of a message or a copy, or nil.
+func (x *index) itemOf(id string) *item {
+	if it := x.byID[id]; it != nil {
+		return it
+	}
+	return x.currentCopies().byID[id]
 }

@@ -1,8 +1,8 @@
 package inboxcmd
 
 import (
-	"crypto/sha256"
 	"encoding/base32"
+	"encoding/hex"
 	"fmt"
 	"strings"
 	"time"
@@ -73,8 +73,15 @@ func rowOf(l letter.Letter) row {
 
 // hashName returns a short name for a stranger. No part of a DID would do: addresses at one relay begin and end alike, and a
 // sender can copy any part from another. The name has 60 bits, so that a second DID with it is costly to find.
-func hashName(id did.ID) string {
-	sum := sha256.Sum256([]byte(id.Canonical()))
+func hashName(id did.ID) string { return nameOfDigest(digestOf(id)) }
+
+const hashNameLength = len("xxxx-xxxx-xxxx")
+
+// nameOfDigest is hashName for a result of digestOf.
+func nameOfDigest(digest string) string {
+	var sum [digestBytes]byte
+	decoded, _ := hex.DecodeString(digest) // a damaged letter has no recipient, and so no digest
+	copy(sum[:], decoded)
 	name := strings.ToLower(base32.StdEncoding.EncodeToString(sum[:]))
 	return name[:4] + "-" + name[4:8] + "-" + name[8:12]
 }

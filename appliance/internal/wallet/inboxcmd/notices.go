@@ -1,6 +1,7 @@
 package inboxcmd
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"time"
@@ -24,10 +25,19 @@ type pageNotice struct {
 	Token     string    `json:"token,omitempty"` // of the draft whose failure it reports
 }
 
-// notices keeps each notice until the owner dismisses it, also across reloads of the page. It is safe for concurrent use.
+// keptNotice is a pageNotice with the Cause and Holds of its notice.Notice.
+type keptNotice struct {
+	pageNotice
+	cause       string
+	holds       func() bool
+	isDismissed bool // it is kept so that the same cause does not bring it back
+}
+
+// notices keeps one notice for each cause, also across reloads of the page, until the cause ends or the owner dismisses it.
+// It is safe for concurrent use.
 type notices struct {
-	mu     sync.Mutex // guards the rest
-	kept   []pageNotice
+	mu     sync.Mutex // guards the rest; never held during a call of holds
+	kept   []keptNotice
 	lastID int
 }
 
@@ -38,22 +48,26 @@ func (n *notices) take(next notice.Notice) error {
 		return nil
 	}
 	if next.Kind == notice.Warning || next.Kind == notice.News {
-		n.keep(pageNotice{Text: displayname.Text(next.Text), IsWarning: next.Kind == notice.Warning})
+		shown := pageNotice{Text: displayname.Text(next.Text), IsWarning: next.Kind == notice.Warning}
+		n.keep(keptNotice{pageNotice: shown, cause: next.Cause, holds: next.Holds})
 	}
 	return notice.Print(next)
 }
 
-// keep keeps a notice, or renews the one with the same text. It never drops an older one.
-func (n *notices) keep(next pageNotice) {
+// keep keeps a notice, or renews the one with the same cause. It never drops an older one.
+func (n *notices) keep(next keptNotice) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	next.Text = shortened(next.Text, maxNoticeLength)
-	if len(n.kept) >= maxNotices && n.indexOf(next.Text) < 0 {
-		next = pageNotice{Text: "further warnings are only in the terminal, until you dismiss some", IsWarning: true}
+	next.cause = cmp.Or(next.cause, next.Text)
+	if len(n.kept) >= maxNotices && n.indexOf(next.cause) < 0 {
+		const further = "further warnings are only in the terminal, until you dismiss some"
+		next = keptNotice{pageNotice: pageNotice{Text: further, IsWarning: true}, cause: further}
 	}
 	next.Time = time.Now()
-	if i := n.indexOf(next.Text); i >= 0 {
-		n.kept[i].Time, n.kept[i].Token = next.Time, next.Token
+	if i := n.indexOf(next.cause); i >= 0 {
+		k := &n.kept[i]
+		k.Time, k.Token, k.IsWarning = next.Time, next.Token, k.IsWarning || next.IsWarning
 		return
 	}
 	n.lastID++
@@ -61,18 +75,43 @@ func (n *notices) keep(next pageNotice) {
 	n.kept = append(n.kept, next)
 }
 
-func (n *notices) indexOf(text string) int {
-	return slices.IndexFunc(n.kept, func(k pageNotice) bool { return k.Text == text })
+func (n *notices) indexOf(cause string) int {
+	return slices.IndexFunc(n.kept, func(k keptNotice) bool { return k.cause == cause })
 }
 
 func (n *notices) dismiss(id int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.kept = slices.DeleteFunc(n.kept, func(k pageNotice) bool { return k.ID == id })
+	i := slices.IndexFunc(n.kept, func(k keptNotice) bool { return k.ID == id })
+	switch {
+	case i < 0:
+	case n.kept[i].holds != nil && len(n.kept) < maxNotices:
+		n.kept[i].isDismissed = true
+	default:
+		n.kept = slices.Delete(n.kept, i, i+1)
+	}
 }
 
-func (n *notices) all() []pageNotice {
+// end removes the notice of a cause.
+func (n *notices) end(cause string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return append([]pageNotice{}, n.kept...)
+	n.kept = slices.DeleteFunc(n.kept, func(k keptNotice) bool { return k.cause == cause })
+}
+
+// all returns the notices to show, and forgets those whose cause has ended.
+func (n *notices) all() []pageNotice {
+	n.mu.Lock()
+	kept := slices.Clone(n.kept)
+	n.mu.Unlock()
+	shown := []pageNotice{}
+	for _, k := range kept {
+		switch {
+		case k.holds != nil && !k.holds():
+			n.end(k.cause)
+		case !k.isDismissed:
+			shown = append(shown, k.pageNotice)
+		}
+	}
+	return shown
 }

@@ -90,10 +90,11 @@ func newOwner(t *testing.T, changes ...func(*receiving.FetchFlags)) *owner {
 // friend is a contact with a relay of its own.
 type friend struct {
 	*identity.Identity
-	key     didcrypt.Secret
-	status  atomic.Int32 // of the relay's responses
-	got     chan didcrypt.Message
-	hasForm atomic.Bool
+	key        didcrypt.Secret
+	status     atomic.Int32 // of the relay's responses
+	got        chan didcrypt.Message
+	hasForm    atomic.Bool
+	asksToWait atomic.Bool
 }
 
 func (o *owner) meet(name string) *friend {
@@ -108,6 +109,9 @@ func (o *owner) meet(name string) *friend {
 		}
 		if opened, err := didcrypt.Open(envelope, []didcrypt.Secret{f.key}, did.ID.Party); err == nil && status == http.StatusAccepted {
 			f.got <- opened.Message
+		}
+		if f.asksToWait.Load() {
+			w.Header().Set("Retry-After", "3000")
 		}
 		w.WriteHeader(status)
 	}))

@@ -187,7 +187,7 @@ func TestADeletedMessageLeavesAGapAndDoesNotComeBack(t *testing.T) {
 	wallettest.WantSaid(t, string(body), errGone.Error())
 }
 
-func TestOnlyARequestFetchesAndItsWarningStaysUntilItIsDismissed(t *testing.T) {
+func TestAHiddenPageFetchesOnlyOnRequestAndItsWarningStaysUntilItIsDismissed(t *testing.T) {
 	o := newOwner(t)
 	o.relay.SetLosses(&status.Losses{Expired: wallettest.LossOn(3, 2)})
 	for i := range 3 {
@@ -203,10 +203,10 @@ func TestAFetchThatHangsHoldsUpTheNextOnlyBriefly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := fetches{requests: make(chan struct{}, 1)}
 		var started atomic.Int32
-		go f.run(t.Context(), func() bool {
+		go f.run(t.Context(), func() error {
 			started.Add(1)
 			<-t.Context().Done()
-			return false
+			return nil
 		})
 		for range 5 {
 			f.request()
@@ -221,7 +221,7 @@ func TestAFetchThatHangsHoldsUpTheNextOnlyBriefly(t *testing.T) {
 func TestAFloodOfWarningsDropsNoEarlierOne(t *testing.T) {
 	var n notices
 	for i := range 6 * maxNotices {
-		n.keep(pageNotice{Text: fmt.Sprint(i / 2), IsWarning: true})
+		n.keep(keptNotice{pageNotice: pageNotice{Text: fmt.Sprint(i / 2), IsWarning: true}})
 	}
 	all := n.all()
 	want(t, "count", len(all), maxNotices+1)
@@ -232,10 +232,10 @@ func TestAWarningHasItsLatestTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var n notices
 		for i := range maxNotices {
-			n.keep(pageNotice{Text: fmt.Sprint(i), IsWarning: true})
+			n.keep(keptNotice{pageNotice: pageNotice{Text: fmt.Sprint(i), IsWarning: true}})
 		}
 		time.Sleep(time.Hour)
-		n.keep(pageNotice{Text: "0", IsWarning: true})
+		n.keep(keptNotice{pageNotice: pageNotice{Text: "0", IsWarning: true}})
 		want(t, "ages", [2]time.Duration{time.Since(n.all()[0].Time), time.Since(n.all()[1].Time)}, [2]time.Duration{0, time.Hour})
 	})
 }

@@ -6,16 +6,18 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 )
 
-// matcher returns a function that reports whether an item has all words of a search. ok is false if that is left for
-// another step.
-func (x *index) matcher(search string) func(*item) (matches, ok bool) {
-	terms := termsOf(search)
-	if len(terms) == 0 {
-		return func(*item) (bool, bool) { return true, true }
+// matcher returns a function that reports whether an item fits a search. ok is false if that is left for another step.
+func (x *index) matcher(search string) (_ func(*item) (matches, ok bool), hint string) {
+	rest, partners, hint := x.cutPartners(search)
+	terms := termsOf(rest)
+	if hint != "" || len(terms)+len(partners) == 0 {
+		return func(*item) (bool, bool) { return hint == "", true }, hint
 	}
+	fits := func(w words) bool { return (len(partners) == 0 || partners[w.partner]) && w.has(terms, x.names) }
 	if x.names == nil {
 		x.names = namesIn(x.book)
 	}
@@ -25,7 +27,7 @@ func (x *index) matcher(search string) func(*item) (matches, ok bool) {
 			return false, true
 		}
 		if w, ok := x.words.byID[it.ID]; ok {
-			return w.has(terms, x.names), true
+			return fits(w), true
 		}
 		if matches, ok := results[it.ID]; ok {
 			return matches, true
@@ -34,12 +36,52 @@ func (x *index) matcher(search string) func(*item) (matches, ok bool) {
 		if !ok || !it.hasOpened() {
 			return false, ok
 		}
-		matches := w.has(terms, x.names)
+		matches := fits(w)
 		if _, isKept := x.words.byID[it.ID]; !isKept {
 			results[it.ID] = matches
 		}
 		return matches, true
+	}, ""
+}
+
+// fromPrefix matches the start of a word of a search that names a contact.
+var fromPrefix = lazy.Regexp(`(?i)(?:^|\s)from:`)
+
+// cutPartners returns a search without each from:NAME, and the digests of all DIDs of these contacts. A name with spaces
+// needs no quotes, because the longest name counts. hint is "" unless a name is no contact's.
+func (x *index) cutPartners(search string) (rest string, partners map[string]bool, hint string) {
+	parts := fromPrefix().Split(search, -1)
+	if len(parts) < 2 {
+		return search, nil, ""
 	}
+	rest, partners = parts[0], map[string]bool{}
+	for _, part := range parts[1:] {
+		c, after, ok := cutContact(strings.TrimSpace(part), x.book)
+		if !ok {
+			return "", nil, "from: needs a contact's whole name"
+		}
+		for _, id := range x.mailbox.ExchangeWith(x.book, c.DID).Exact(x.book).DIDs() {
+			partners[digestOf(id)] = true
+		}
+		rest += " " + after
+	}
+	return rest, partners, ""
+}
+
+// cutContact returns the contact whose name is at the start of a text, and the text after it.
+func cutContact(text string, book contacts.Book) (c contacts.Contact, after string, ok bool) {
+	if quoted, isQuoted := strings.CutPrefix(strings.NewReplacer("“", `"`, "”", `"`, "„", `"`).Replace(text), `"`); isQuoted {
+		name, after, _ := strings.Cut(quoted, `"`)
+		c, ok = book.Named(name)
+		return c, after, ok
+	}
+	words := strings.Fields(text)
+	for n := len(words); n > 0; n-- {
+		if c, ok := book.Named(strings.Join(words[:n], " ")); ok {
+			return c, strings.Join(words[n:], " "), true
+		}
+	}
+	return c, "", false
 }
 
 // hasOpened reports whether the gist is that of a letter without an error.

@@ -78,7 +78,6 @@ func TestASearchFindsTheOwnersMessagesToContacts(t *testing.T) {
 	o.meet("ben") // the copy is for a former address now
 	r := o.state("map.pdf ben").Rows[0]
 	want(t, "row", fmt.Sprintln(r.Sender, r.Name, r.State, r.Files), "self ben sent 1\n")
-	o.change("delete", r.ID)
 	want(t, "it closes after the search", o.stateFor(listQuery{Open: r.ID}).OpenGone, false)
 	want(t, "text", wallettest.Ask[ownMessage](t, o.page, "copy", r.ID).Text, text)
 }

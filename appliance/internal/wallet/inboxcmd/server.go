@@ -37,7 +37,7 @@ var (
 // document returns the page with its script.
 func document() string {
 	var script []byte
-	for _, name := range []string{"server", "elements", "list", "files", "conversation", "folders", "attaching", "sending", "writing", "notices", "message", "reading", "inbox"} {
+	for _, name := range []string{"server", "elements", "steady", "list", "deleting", "files", "conversation", "folders", "attaching", "sending", "writing", "notices", "outbox", "message", "reading", "inbox"} {
 		part, _ := scripts.ReadFile("script/" + name + ".js") // the files are embedded
 		script = append(script, part...)
 	}
@@ -78,7 +78,7 @@ func newServer(ctx context.Context, f receiving.FetchFlags, version cli.Version)
 	s.command = command{Version: fmt.Sprintf("%s %x", version, sha256.Sum256([]byte(html))), Run: rand.Text()} // a build may have no version
 	s.flags.Notify = s.notices.take
 	s.backlogs = sending.NewBacklogs(s.flags.CorrespondentFlags)
-	s.fetches.requests = make(chan struct{}, 1)
+	s.fetches = fetches{requests: make(chan struct{}, 1), sightings: make(chan struct{}, 1), notices: &s.notices}
 	if err := cli.Parse(&s.writer.LetterFlags, "--retry=0"); err != nil { // this reads the environment variables of send
 		return nil, err
 	}
@@ -101,12 +101,17 @@ func (s *server) routes() map[string]http.HandlerFunc {
 		"POST /zip":          respond(s, s.files, s.sendZIP),
 		"POST /conversation": call(s, s.index.conversation),
 		"POST /texts":        call(s, s.texts),
-		"POST /mark":         call(s, s.change(s.mailbox.MarkRead)),
-		"POST /delete":       call(s, s.change(s.delete)),
+		"POST /mark":         call(s, s.mark),
+		"POST /unread":       call(s, s.unread),
+		"POST /count":        call(s, s.index.count),
+		"POST /delete":       call(s, s.delete),
 		"POST /prepare":      call(s, s.prepare),
 		"POST /submit":       s.submit,
 		"POST /end":          call(s, s.end),
 		"POST /cancel":       call(s, s.cancel),
+		"POST /try":          call(s, s.onQueued(s.backlogs.TryNow)),
+		"POST /withdraw":     call(s, s.onQueued(s.cancelQueued)),
+		"POST /accept":       call(s, s.onQueued(s.backlogs.Dismiss)),
 		"POST /name":         call(s, s.name),
 		"POST /dismiss":      call(s, s.dismiss),
 	}
@@ -155,7 +160,8 @@ type state struct {
 	list
 	Fetch   fetchStatus  `json:"fetch"`
 	Notices []pageNotice `json:"notices"`
-	Waiting []backlog    `json:"waiting"`
+	Waiting []queued     `json:"waiting"`
+	Sent    []queued     `json:"sent"` // what has left the outbox since a visible page has last asked
 	Command command      `json:"command"`
 	Offline bool         `json:"offline"`
 	Link    string       `json:"link"`
@@ -174,23 +180,28 @@ type draftLimits struct {
 func (s *server) state(q listQuery) (state, error) {
 	fetch := s.fetches.current() // before the list, which then has all mail of a finished fetch
 	list, err := s.index.list(q)
+	waiting := s.queuedOf(s.backlogs.List(), list.Contacts) // before Sent, so that a message which leaves is in one of the two
+	var sent []sending.Queued
+	if q.IsVisible && err == nil {
+		s.fetches.see()
+		sent = s.backlogs.Sent()
+	}
 	limits := draftLimits{sending.MaxDraftBytes, didcrypt.MaxAttachments, folder.MaxEntries, folder.MaxLevels}
-	return state{list: list, Fetch: fetch, Notices: s.notices.all(), Waiting: s.waiting(list.Contacts), Command: s.command,
-		Offline: s.flags.Offline, Link: s.mailbox.Link(), draftLimits: limits, ContactFlags: s.mailbox.ContactFlags()}, err
+	return state{list: list, Fetch: fetch, Notices: s.notices.all(), Waiting: waiting, Sent: s.queuedOf(sent, list.Contacts),
+		Command: s.command, Offline: s.flags.Offline, Link: s.mailbox.Link(), draftLimits: limits, ContactFlags: s.mailbox.ContactFlags()}, err
 }
 
 func (s *server) fetch(none) (none, error) {
 	if !s.flags.Offline {
+		s.fetches.rearm()
 		s.fetches.request()
 	}
 	return none{}, nil
 }
 
-func (s *server) fetchOnce() (ok bool) {
+func (s *server) fetchOnce() error {
 	s.index.retryUnopened()
-	err := s.mailbox.Fetch(s.fetches.counting(s.ctx))
-	s.warnOf(err)
-	return err == nil
+	return s.mailbox.Fetch(s.fetches.counting(s.ctx))
 }
 
 // warnOf keeps an error, which may be nil, as a warning.
@@ -238,25 +249,33 @@ func (s *server) message(id string) (message, error) {
 	return messageOf(it, l), err
 }
 
-// change returns a call that applies do to messages, and reports whether it has worked. A failure becomes a warning,
-// because the tab may be closed by then.
-func (s *server) change(do func(context.Context, []inbox.Entry) error) func(ids []string) (bool, error) {
-	return func(ids []string) (bool, error) {
-		found, err := s.index.find(ids...)
-		if err != nil {
-			return false, err
-		}
-		entries := make([]inbox.Entry, len(found))
-		for i, it := range found {
-			entries[i] = it.Entry
-		}
-		err = do(s.ctx, entries)
-		s.warnOf(err)
-		return err == nil, nil
+// mark marks messages as read. The owner has opened one, so it also takes the mail that has stayed at the relays.
+func (s *server) mark(ids []string) (bool, error) {
+	if s.mailbox.HasMailToTake() {
+		s.fetches.request()
 	}
+	return s.change("marking", ids, s.mailbox.MarkRead)
 }
 
-func (s *server) delete(ctx context.Context, entries []inbox.Entry) error {
-	defer s.lastFiles.Store(nil)
-	return s.mailbox.Delete(ctx, entries)
+func (s *server) unread(ids []string) (bool, error) {
+	return s.change("marking", ids, s.mailbox.MarkUnread)
+}
+
+// change applies do to the received messages among ids, and reports whether it has worked. A failure becomes a warning,
+// because the tab may be closed by then. The warning stays until the next change of the same kind.
+func (s *server) change(kind string, ids []string, do func(context.Context, []inbox.Entry) error) (bool, error) {
+	found, err := s.index.find(ids...)
+	if err != nil {
+		return false, err
+	}
+	entries := make([]inbox.Entry, len(found))
+	for i, it := range found {
+		entries[i] = it.Entry
+	}
+	err = do(s.ctx, entries)
+	s.notices.end(kind)
+	if err != nil && s.ctx.Err() == nil {
+		s.flags.Notify.While(kind, nil).Warn("%v", err)
+	}
+	return err == nil, nil
 }

@@ -18,7 +18,9 @@ func TestTheScriptHasTheTypesOfTheCalls(t *testing.T) {
 	inGo := map[string]string{
 		"state": signature(s.state), "fetch": signature(s.fetch), "message": signature(s.message), "copy": signature(s.index.ownMessage),
 		"file": signature(s.file), "zip": signature(s.files), "conversation": signature(s.index.conversation), "texts": signature(s.texts),
-		"mark": signature(s.change(nil)), "delete": signature(s.change(nil)), "prepare": signature(s.prepare), "end": signature(s.end), "cancel": signature(s.cancel),
+		"mark": signature(s.mark), "unread": signature(s.unread), "count": signature(s.index.count), "delete": signature(s.delete),
+		"try": signature(s.onQueued(nil)), "withdraw": signature(s.onQueued(nil)), "accept": signature(s.onQueued(nil)),
+		"prepare": signature(s.prepare), "end": signature(s.end), "cancel": signature(s.cancel),
 		"name": signature(s.name), "dismiss": signature(s.dismiss),
 	}
 	inScript := callsInScript(t)

@@ -5,22 +5,23 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/wallet/receiving"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
 
-// waiting returns the name of each recipient with the number of its messages.
+// waiting returns the name of each recipient with the start of each message.
 func (o *owner) waiting() string {
 	var lines []string
 	for _, b := range o.state("").Waiting {
-		lines = append(lines, fmt.Sprint(b.Name, ":", b.Messages))
+		lines = append(lines, fmt.Sprint(b.Name, ":", b.Start))
 	}
 	return strings.Join(lines, " ")
 }
 
-func TestWaitingMailHasALineForEachRecipientAndNoBanner(t *testing.T) {
+func TestWaitingMailHasALineForEachMessageAndNoBanner(t *testing.T) {
 	t.Parallel()
 	o := newOwner(t)
 	ben, may := o.meet("ben"), o.meet("may")
@@ -29,13 +30,32 @@ func TestWaitingMailHasALineForEachRecipientAndNoBanner(t *testing.T) {
 	o.send(draft{Contact: "ben", Text: "one"})
 	o.send(draft{Contact: "may", Text: "two"})
 	o.send(draft{Contact: "ben", Text: "three"})
-	want(t, "lines", o.waiting(), "ben:2 may:1")
+	want(t, "lines", o.waiting(), "ben:one may:two ben:three")
 	wallettest.WantSaid(t, o.state("").Waiting[1].Cause, "503 Service Unavailable")
 	want(t, "notes of a turn", len(o.conversation(conversationQuery{With: may.DID(), Count: 1}).Turns[0].Own.Notes), 0)
 
 	ben.status.Store(http.StatusAccepted)
-	await(t, "the delivery", func() bool { return o.waiting() == "may:1" })
+	await(t, "the delivery", func() bool { return o.waiting() == "may:two" })
 	want(t, "banners", fmt.Sprint(o.state("").Notices), "[]")
+}
+
+func TestTryNowEndsAPauseAndWhatHasLeftIsToldOnce(t *testing.T) {
+	t.Parallel()
+	o := newOwner(t)
+	ben := o.meet("ben")
+	ben.status.Store(http.StatusTooManyRequests)
+	ben.asksToWait.Store(true)
+	o.send(draft{Contact: "ben", Text: "ok"})
+	await(t, "the pause", func() bool { return time.Until(o.state("").Waiting[0].NextTry) > 30*time.Minute })
+	ben.status.Store(http.StatusAccepted)
+	key := o.state("").Waiting[0].Key
+	wallettest.Ask[none](t, o.page, "try", key)
+	await(t, "the delivery", func() bool { return o.waiting() == "" })
+	for _, told := range []int{1, 0} {
+		want(t, "told", len(wallettest.Ask[state](t, o.page, "state", listQuery{IsVisible: true}).Sent), told)
+	}
+	wallettest.Ask[none](t, o.page, "withdraw", key)
+	o.awaitNotice("too late to cancel")
 }
 
 func TestALineHasTheCauseOfTheLatestAttempt(t *testing.T) {
@@ -59,7 +79,7 @@ func TestALaterCommandShowsWhatWaits(t *testing.T) {
 		*f = first.flags
 		f.Offline = true
 	})
-	want(t, "lines", later.waiting(), "ben:1")
+	want(t, "lines", later.waiting(), "ben:ok")
 	wallettest.WantSaid(t, later.state("").Waiting[0].Cause, "(503")
 	if a, b := first.state("").Command, later.state("").Command; a.Version != b.Version || a.Run == b.Run {
 		t.Errorf("the commands are %+v and %+v, want two runs of one version", a, b)

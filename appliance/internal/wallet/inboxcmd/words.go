@@ -21,6 +21,7 @@ const (
 	// A search opens a message again if its words exceed one of these limits.
 	maxWordBytes    = 32 << 10 // of one message
 	maxAllWordBytes = 16 << 20
+	digestBytes     = 16
 	// wordsVersion is part of the key of the shards. Its number must rise when their format changes, or the result of wordsOf.
 	wordsVersion = "1 " + unicode.Version + " " + norm.Version
 )
@@ -47,7 +48,7 @@ func digestOf(id did.ID) string {
 		return ""
 	}
 	sum := sha256.Sum256([]byte(id.Canonical()))
-	return hex.EncodeToString(sum[:16])
+	return hex.EncodeToString(sum[:digestBytes])
 }
 
 // namesIn returns the folded names of contacts, by the digests of their present and former DIDs.
@@ -70,10 +71,11 @@ func nameOf(book contacts.Book, id did.ID) string {
 	return c.Name
 }
 
-// has reports whether each term is in the text, or in the name of the partner.
+// has reports whether each term is in the text, or in the name of the partner. A proved stranger's name counts only as a whole.
 func (w words) has(terms []string, names map[string]string) bool {
 	return !slices.ContainsFunc(terms, func(term string) bool {
-		return !strings.Contains(w.text, term) && !strings.Contains(names[w.partner], term)
+		isStranger := len(term) == hashNameLength && w.partner != "" && term == nameOfDigest(w.partner)
+		return !isStranger && !strings.Contains(w.text, term) && !strings.Contains(names[w.partner], term)
 	})
 }
 

@@ -19,6 +19,7 @@ const (
 	News                     // something that the user should know, and that is no mistake
 	IdentityFile             // a warning about the identity file, which may recur each time that the file is opened
 	Waiting                  // a warning that letters wait in the outbox
+	Undelivered              // a warning of a letter that the outbox lists as given up, interrupted or damaged
 	Outbox                   // news of a letter in the outbox
 	NothingNew               // a read has found no mail to show
 	Pause                    // a send waits before it retries
@@ -35,6 +36,10 @@ type Notice struct {
 	Text string // It may quote the network, so a front must escape it.
 	Task *Task  // It is nil except for the kinds of a task.
 	Done int64  // how many bytes the Task has done
+
+	// These serve a front that keeps notices in sight.
+	Cause string      // It is the same for all notices of one cause, whatever their words. "" means the Text.
+	Holds func() bool // It reports whether the cause remains, and is nil for an event. A Func must not call it.
 }
 
 // Func gives a Notice to a front, and returns an error if the front cannot show it. A rule records a warning as reported
@@ -54,10 +59,21 @@ func (f Func) Give(kind Kind, format string, args ...any) {
 	f(Notice{Kind: kind, Text: fmt.Sprintf(format, args...)})
 }
 
+// While returns a Func that gives its notices a Cause and Holds.
+func (f Func) While(cause string, holds func() bool) Func {
+	return func(n Notice) error {
+		n.Cause, n.Holds = cause, holds
+		return f(n)
+	}
+}
+
 // WarnEach gives each text as a Warning. It returns an error if the front cannot show one.
-func (f Func) WarnEach(texts []string) (err error) {
+func (f Func) WarnEach(texts []string) error { return f.GiveEach(Warning, texts) }
+
+// GiveEach is like WarnEach for any kind.
+func (f Func) GiveEach(kind Kind, texts []string) (err error) {
 	for _, text := range texts {
-		err = cmp.Or(err, f(Notice{Kind: Warning, Text: text}))
+		err = cmp.Or(err, f(Notice{Kind: kind, Text: text}))
 	}
 	return err
 }

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"slices"
+	"reflect"
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/client"
@@ -21,7 +21,7 @@ func TestWarnEachGivesAllAndReturnsAFailure(t *testing.T) {
 		return nil
 	}).WarnEach([]string{"one", "two"})
 	want := []Notice{{Kind: Warning, Text: "one"}, {Kind: Warning, Text: "two"}}
-	if err != errFull || !slices.Equal(got, want) {
+	if err != errFull || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v and the error %v, want %v and %v", got, err, want, errFull)
 	}
 }
@@ -33,8 +33,9 @@ func TestAnUploadMovesItsTask(t *testing.T) {
 	relay.HTTP.Transport = halfReader{}
 	relay.Post(task.Upload(t.Context(), 1e6, 2e6), make([]byte, 1000))
 	task.End()
-	want := []Notice{{TaskBegun, "encrypting", task, 0}, {TaskMoved, "sending", task, 1e6}, {TaskMoved, "sending", task, 1.5e6}, {TaskEnded, "", task, 0}}
-	if !slices.Equal(got, want) {
+	want := []Notice{{Kind: TaskBegun, Text: "encrypting", Task: task}, {Kind: TaskMoved, Text: "sending", Task: task, Done: 1e6},
+		{Kind: TaskMoved, Text: "sending", Task: task, Done: 1.5e6}, {Kind: TaskEnded, Task: task}}
+	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

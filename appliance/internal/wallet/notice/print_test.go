@@ -12,6 +12,7 @@ func TestPrintChoosesTheStreamAndThePrefix(t *testing.T) {
 		notice.Warning:      {"", "holdmail: warning: x\n"},
 		notice.IdentityFile: {"", "holdmail: warning: x\n"},
 		notice.Waiting:      {"", "holdmail: warning: x\n"},
+		notice.Undelivered:  {"", "holdmail: warning: x\n"},
 		notice.News:         {"", "holdmail: x\n"},
 		notice.Outbox:       {"", "holdmail: x\n"},
 		notice.NothingNew:   {"", "x\n"},

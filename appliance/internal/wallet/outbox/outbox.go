@@ -92,6 +92,8 @@ type Letter struct {
 	Again bool `json:"again,omitzero"`
 	// Resumes means that a letter that is Started waits if its send dies.
 	Resumes bool `json:"resumes,omitzero"`
+	// Dismissed means that the sender has dismissed the inbox page's warning that the letter is given up.
+	Dismissed bool `json:"dismissed,omitzero"`
 	// Content is the id that follows from the content, if the letter has another one because that id was taken.
 	Content string `json:"content,omitzero"`
 	// Whole is nil unless the envelope has files inside, which a later try can move into parts.

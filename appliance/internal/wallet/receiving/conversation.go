@@ -63,7 +63,7 @@ func (r Reading) newConversation(ctx context.Context, c collector, screen Screen
 
 // showConversation fetches the mail, and prints the conversation with a contact or a DID.
 func (r Reading) showConversation(ctx context.Context, owner *identity.Identity, folder inbox.Inbox, screen Screen) error {
-	p, err := r.findPartner(r.With)
+	p, err := findPartner(r.CorrespondentFlags, r.With)
 	if err != nil {
 		return err
 	}

@@ -106,7 +106,7 @@ func TestAConversationOpensNoEarlierEnvelopeOfOthers(t *testing.T) {
 
 func conversationOf(t *testing.T, r *reader, name string) *conversation {
 	flags := r.command(t, name+" --offline")
-	p, err := flags.findPartner(name)
+	p, err := findPartner(flags.CorrespondentFlags, name)
 	must(t, err)
 	folder, err := flags.Inbox()
 	must(t, err)

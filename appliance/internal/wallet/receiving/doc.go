@@ -16,6 +16,7 @@
 //	visit.go         collector: the passes of one fetch, which leave parts at the relay
 //	release.go       collector: which of these parts it removes there, or downloads again
 //	follow.go        collector: the fetches of --follow, and their pauses
+//	peek.go          collector: the fetches of a visible page, which leave all mail at the relays
 //	notices.go       adviser: mail that a policy sends elsewhere, or that waits for an old address
 //	losses.go        adviser: mail that has expired or was refused
 //	origins.go       adviser: whether lost mail may have come from the policy at another relay
@@ -32,6 +33,7 @@
 //	unsaved.go       saves the files that an earlier read has not saved
 //	conversation.go  the passes of read NAME
 //	sides.go         the partner of a conversation, and the owner's copies
+//	contents.go      what delete NAME chooses from
 //	mailbox.go       Mailbox: the same steps for a page
 //	exchange.go      Exchange: a conversation for a page
 //	marker.go        records what follows from a letter that the owner has seen

@@ -29,6 +29,14 @@ func (m *Mailbox) ExchangeWith(book contacts.Book, id did.ID) Exchange {
 	return Exchange{m.c.account, partnerOf(book, c)}
 }
 
+// Exact returns the conversation without the former DIDs that are another contact's by now.
+func (x Exchange) Exact(book contacts.Book) Exchange {
+	return Exchange{x.account, x.partner.exact(book)}
+}
+
+// DIDs returns the partner's former DIDs, and the present one.
+func (x Exchange) DIDs() []did.ID { return x.partner.dids }
+
 // MayInclude reports whether a letter that names this sender, which may be "", can belong to the conversation.
 func (x Exchange) MayInclude(named did.ID) bool { return named == "" || x.partner.has(named) }
 

@@ -24,6 +24,8 @@ type collector struct {
 	directory *directory
 	senders   *lookups // looks up the senders of new mail
 	gatherer  *gatherer
+	warnings  *warnings
+	peek      *peek               // nil unless the mail stays at the relays as unread
 	unsorted  *unsorted           // nil unless the mailbox is a wallet's, and read removes mail from it
 	silences  *transport.Silences // learns which fetches have timed out; may be nil
 	// headStart is how long follow waits for the first answers of the relays before it shows mail.
@@ -32,7 +34,7 @@ type collector struct {
 
 // newCollector returns a collector. The caller must close its senders.
 func newCollector(ctx context.Context, a account) collector {
-	c := collector{account: a, cursors: &cursors{}, directory: newDirectory(a), gatherer: &gatherer{account: a}}
+	c := collector{account: a, cursors: &cursors{}, directory: newDirectory(a), gatherer: &gatherer{account: a}, warnings: &warnings{notify: a.Notify}}
 	c.senders = newLookups(ctx, c.directory, maxSenders)
 	if !c.keepsAll() && isOfWallet(a.owner) {
 		c.unsorted = &unsorted{ids: map[string]bool{}}
@@ -119,10 +121,13 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 		errs[i] = c.inbox.WithLooseParts(errs[i]) // gather may have removed some
 	}
 	adviser.losses.warn()
-	c.Notify.WarnEach(append(adviser.noticesOf(found...), adviser.savedForOld()...))
+	c.warnings.update(lastCollect, append(adviser.noticesOf(found...), adviser.savedForOld()...), !drained.IsZero())
+	return cmp.Or(context.Cause(ctx), err, c.failureOf(addresses, errs))
+}
+
+// failureOf returns one error for the results of the fetches from all relays, or nil.
+func (c collector) failureOf(addresses []string, errs []error) error {
 	switch {
-	case err != nil || ctx.Err() != nil:
-		return cmp.Or(context.Cause(ctx), err)
 	case len(addresses) > 1:
 		return wallet.JoinErrors(addresses, errs, "read", c.hasFixedRelays())
 	case errs[0] != nil:
@@ -145,7 +150,7 @@ func (c collector) fetchLeftParts(ctx context.Context, relays []*client.Client, 
 	return hasFetched
 }
 
-func (c collector) keepsAll() bool { return c.flags.Keep || c.flags.Archive }
+func (c collector) keepsAll() bool { return c.flags.Keep || c.flags.Archive || c.peek != nil }
 
 // sourceAt returns a name for the mailbox or the archive from which c fetches at a relay.
 func (c collector) sourceAt(relay *client.Client) string {
@@ -160,9 +165,17 @@ func (c collector) collectOffline(ctx context.Context) { c.gatherer.gather(ctx, 
 
 // warnOfEmptyArchive warns if the successful fetches of --archive have found nothing.
 func (c collector) warnOfEmptyArchive() {
-	if c.flags.Archive && c.cursors.isEmpty() {
-		c.Notify.Warn("the archive is empty: it has copies only of mail that arrives after \"holdmail policy archive\"")
+	if c.flags.Archive {
+		c.noteArchive(c.cursors.isEmpty())
 	}
+}
+
+func (c collector) noteArchive(isEmpty bool) {
+	var texts []string
+	if isEmpty {
+		texts = []string{`the archive is empty: it has copies only of mail that arrives after "holdmail policy archive"`}
+	}
+	c.warnings.update("archive", texts, true)
 }
 
 // One fetch ends after maxAnswers, so that a relay cannot fill the disk. An answer that was cut at a limit below
@@ -176,12 +189,14 @@ const (
 // that the last one has left there.
 func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox.Store, wait time.Duration) error {
 	mailbox := c.sourceAt(relay)
-	from := c.cursors.take(mailbox, wait > 0, time.Now())
+	from := c.cursors.take(mailbox, wait > 0 || c.peek != nil, time.Now())
 	s := c.newSorter(c.guarded(store), relay)
 	s.visit.isUnmarked = from.isUnmarked
 	err := s.visit.run(ctx, mailbox, from.after, wait)
 	if err == nil || errors.Is(err, errNoRoom) {
 		c.cursors.put(mailbox, cursor{s.after, from.since, s.visit.isUnmarked})
+	} else if ctx.Err() != nil { // the relay has not failed, so a page that is visible again downloads nothing twice
+		c.cursors.put(mailbox, from)
 	}
 	if s.forWallet > 0 {
 		c.Notify.Tell("new messages that stay at the relay for your wallet: %d", s.forWallet)
@@ -202,7 +217,7 @@ func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox
 func (c collector) fetchAnswers(ctx context.Context, relay client.Client, s *sorter, wait time.Duration) error {
 	relay.Archive = c.flags.Archive
 	// The owner is warned if a wallet does not fetch its mail. The visit marks parts as read, without a second download.
-	relay.Peek = isOfWallet(c.owner) || !s.keepAll
+	relay.Peek = isOfWallet(c.owner) || !s.keepAll || c.peek != nil
 	for room := int64(maxAnswers * usualAnswerBytes); ; wait = 0 {
 		relay.After = s.after
 		removed := s.removed

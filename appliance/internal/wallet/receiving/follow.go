@@ -39,12 +39,12 @@ const (
 // isDue after each fetch, and every fileInterval for lookups that have ended and for mail that another command has saved.
 // It calls show if the answer is true.
 func (c collector) follow(ctx context.Context, isDue func() bool, show func() error) (err error) {
-	w := warnings{notify: c.Notify}
+	w := c.warnings
 	w.update("saved", adviser{account: c.account}.savedForOld(), true)
 	for err == nil && ctx.Err() == nil {
 		relays := c.relays
 		c.directory.relays.Store(&relays)
-		c, err = c.followList(ctx, isDue, show, &w)
+		c, err = c.followList(ctx, isDue, show, w)
 	}
 	return err
 }
@@ -118,7 +118,6 @@ func (c collector) awaitFirstFetches(ctx context.Context, asked chan struct{}) {
 func (c collector) watch(ctx context.Context, address string, fetched func(began time.Time, err error)) {
 	var relay *client.Client
 	var err error              // the error of the last call
-	var hadNoRoom bool         // the last call has ended with errNoRoom, which holds up no other mail
 	var asked time.Time        // when the relay was last asked for losses
 	var warning sync.WaitGroup // a warning of losses may wait for other relays, and the next fetch does not
 	defer warning.Wait()
@@ -160,15 +159,19 @@ func (c collector) watch(ctx context.Context, address string, fetched func(began
 		if errors.Is(err, errReplaced) {
 			return
 		}
-		hasNoRoom := errors.Is(err, errNoRoom)
-		if hasNoRoom && !hadNoRoom {
-			c.Notify.Warn("%v", err)
+		var noRoom []string // that holds up no other mail
+		if errors.Is(err, errNoRoom) {
+			noRoom = []string{err.Error()}
 		}
-		hadNoRoom = hasNoRoom
-		if hasNoRoom || errors.Is(err, client.ErrTooMany) {
+		c.warnings.update("room at "+address, noRoom, true)
+		if noRoom != nil || errors.Is(err, client.ErrTooMany) {
 			err = nil
 		}
-		c.report(relayName(address), before, err)
+		if c.peek != nil {
+			c.peek.note(c, address, err)
+		} else {
+			c.report(relayName(address), before, err)
+		}
 		if err == nil && (store.Used() || before != nil) || time.Since(start) > maxPause {
 			pause = minPause
 		}

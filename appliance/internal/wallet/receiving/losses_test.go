@@ -26,7 +26,7 @@ func adviserOf(t *testing.T, relays ...string) adviser {
 
 func collectorOf(t *testing.T, relays ...string) collector {
 	a := accountOf(t, relays...)
-	return collector{account: a, directory: &directory{}, gatherer: &gatherer{account: a}}
+	return collector{account: a, directory: &directory{}, gatherer: &gatherer{account: a}, warnings: &warnings{notify: a.Notify}}
 }
 
 func TestReadWarnsOfEachLossOnce(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
@@ -17,14 +18,14 @@ import (
 )
 
 // Mailbox has the steps of read as separate calls, for a page. It prints no message, and saves no attachment. It is safe
-// for concurrent use. Except for Fetch, the methods that use the mail folder must run inside Hold.
+// for concurrent use. Except for Fetch and Watch, the methods that use the mail folder must run inside Hold.
 type Mailbox struct {
-	c collector // its lookups last as long as the Mailbox
+	c       collector   // its lookups last as long as the Mailbox, and its cursors are for Watch
+	hasLeft atomic.Bool // Watch has left mail at a relay since the last Fetch that removes mail
 
 	mu        sync.Mutex // guards the rest, and so keeps only one envelope in memory
 	opener    letter.Opener
 	rotations *rotations // checks the letters that stay new
-	bookError string     // the last error of reading the contacts, which has had its warning
 }
 
 // OpenMailbox returns the Mailbox of the identity that the flags name. The caller must call Close.
@@ -76,21 +77,35 @@ func (m *Mailbox) Hold(use func() error) error { return m.c.withInbox(use) }
 
 // Fetch saves and acknowledges the mail at the relays as a plain read does. The mail stays new.
 func (m *Mailbox) Fetch(ctx context.Context) error {
-	owner, err := m.c.current()
+	c, err := m.collector(ctx)
 	if err != nil {
 		return err
 	}
-	a := newAccount(m.c.flags, owner, m.c.inbox)
-	a.command, a.known = m.c.command, m.c.known
-	c := newCollector(ctx, a)
 	defer c.senders.close()
-	c.gatherer = m.c.gatherer
-	m.c.directory.relays.Store(&c.relays)
+	takes := m.HasMailToTake()
+	if takes {
+		m.hasLeft.Store(false)
+	}
 	if err := c.collect(ctx, func() error { return nil }); err != nil {
+		m.hasLeft.CompareAndSwap(false, takes)
 		return err
 	}
 	c.warnOfEmptyArchive()
 	return nil
+}
+
+// collector returns a collector for the relays that the identity has at present. The caller must close its senders.
+func (m *Mailbox) collector(ctx context.Context) (collector, error) {
+	owner, err := m.c.current()
+	if err != nil {
+		return collector{}, err
+	}
+	a := newAccount(m.c.flags, owner, m.c.inbox)
+	a.command, a.known = m.c.command, m.c.known
+	c := newCollector(ctx, a)
+	c.gatherer, c.warnings = m.c.gatherer, m.c.warnings
+	m.c.directory.relays.Store(&a.relays)
+	return c, nil
 }
 
 // Paths returns the files and folders that change with the entries and the contacts, and those that change with the own side
@@ -118,15 +133,28 @@ func (m *Mailbox) Unread() func(inbox.Entry) bool {
 	return func(e inbox.Entry) bool { return e.IsNew() || isMarked[e.ID] }
 }
 
+// MarkedUnread returns the ids of the entries that MarkUnread has marked.
+func (m *Mailbox) MarkedUnread() map[string]bool { return m.c.inbox.UnreadIDs() }
+
+// MarkUnread marks entries as unread until MarkRead. They keep their numbers, and no read prints them again.
+func (m *Mailbox) MarkUnread(_ context.Context, entries []inbox.Entry) (err error) {
+	for _, e := range entries {
+		err = cmp.Or(err, m.c.inbox.Mark(e, inbox.Unread))
+	}
+	return err
+}
+
 // ReloadContacts reads and returns the contacts that Open uses.
 func (m *Mailbox) ReloadContacts() contacts.Book {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	book, err := m.c.flags.ReadBook()
-	if err != nil && err.Error() != m.bookError {
-		m.c.Notify.Warn("%s: %v", missingText(book), err)
+	var texts []string
+	if err != nil {
+		texts = []string{fmt.Sprintf("%s: %v", missingText(book), err)}
 	}
-	m.opener.Contacts, m.bookError = book, fmt.Sprint(err)
+	m.c.warnings.update("contacts", texts, true)
+	m.opener.Contacts = book
 	return book
 }
 
@@ -217,7 +245,9 @@ func (m *Mailbox) MarkRead(ctx context.Context, entries []inbox.Entry) error {
 		marks.end(marks.begin(e, l))
 		return nil
 	}
+	var errUnread error
 	for _, e := range entries {
+		errUnread = cmp.Or(errUnread, m.c.inbox.Unmark(e, inbox.Unread))
 		if !e.IsNew() {
 			mark(e) // it fails only with ErrLater, or when ctx ends
 		}
@@ -227,7 +257,7 @@ func (m *Mailbox) MarkRead(ctx context.Context, entries []inbox.Entry) error {
 	if errors.Is(err, inbox.ErrBusy) {
 		return errors.New("the message stays new, because a read is still printing: stop it, and open the message again")
 	}
-	return marks.withUnsaved(err)
+	return marks.withUnsaved(cmp.Or(err, errUnread))
 }
 
 // number calls Inbox.ShowNew for the new ones among the entries.
@@ -255,4 +285,15 @@ func (m *Mailbox) Delete(ctx context.Context, entries []inbox.Entry) error {
 		m.c.inbox.TellOfKeptFiles(entries, m.c.Notify.Warn)
 	}
 	return err
+}
+
+// DeleteCopies is like sent.Folder.Delete.
+func (m *Mailbox) DeleteCopies(ctx context.Context, names []string) error {
+	_, err := sent.In(string(m.c.inbox)).Delete(ctx, names)
+	return err
+}
+
+// StateOf returns the state of the owner's recent message with this id, or sent.Unknown.
+func (m *Mailbox) StateOf(id string) sent.State {
+	return sent.In(string(m.c.inbox)).StateOfRecent(id, wallet.SecretsOf(m.c.owner))
 }

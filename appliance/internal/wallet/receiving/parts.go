@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
@@ -29,12 +30,12 @@ const (
 type gatherer struct {
 	account
 
-	refusals sync.Map // maps the URL of each relay to the time at which it has last refused mail for lack of room
+	refusals sync.Map    // maps the URL of each relay to the time at which it has last refused mail for lack of room
+	hasTold  atomic.Bool // the user was told of loose parts, and there have been some ever since
 
 	mu        sync.Mutex // guards the rest, for the length of a call of gather or review
 	files     paths.Watch
 	linkless  map[string]bool // the ids of the entries that link to no part
-	hasTold   bool            // the user was told of loose parts, and there have been some ever since
 	dropped   time.Time       // when review has last dropped parts, or zero
 	hasWarned bool            // the user was warned of the present failure
 }
@@ -271,13 +272,13 @@ func (g *gatherer) removeOld(parts inbox.LooseParts) (removed inbox.LooseParts, 
 // tellOfLoose says how much waits, if that is more than the user knows. A command says it only once during an upload.
 func (g *gatherer) tellOfLoose(loose inbox.LooseParts) {
 	bytes, reported := loose.Bytes(), g.inbox.ReportedBytes()
-	g.hasTold = g.hasTold && len(loose) > 0
-	if bytes == reported || (bytes > reported && g.hasTold) {
+	g.hasTold.Store(g.hasTold.Load() && len(loose) > 0)
+	if bytes == reported || (bytes > reported && g.hasTold.Load()) {
 		return
 	}
 	if bytes > reported {
-		g.hasTold = true
-		g.Notify.Tell("%s, and are kept for a week", g.inbox.Describe(loose))
+		g.hasTold.Store(true)
+		g.Notify.While("loose parts", g.hasTold.Load).Tell("%s, and are kept for a week", g.inbox.Describe(loose))
 	}
 	g.inbox.KeepReportedBytes(bytes)
 }

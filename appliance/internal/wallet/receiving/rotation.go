@@ -49,7 +49,8 @@ type claim struct {
 	sender      did.ID            // The sender is "" unless it is proved.
 	number      int               // The number is 0 if the message stays new.
 	arrived     time.Time
-	afterChange bool // The sender is a former DID, and was one when the message was first shown.
+	afterChange bool             // The sender is a former DID, and was one when the message was first shown.
+	contact     contacts.Contact // It is set once the claim is known to be an announcement.
 }
 
 // rotations checks the header from_prior of letters (DIDComm Messaging v2.1, "DID Rotation"), and tells the user what it
@@ -73,6 +74,8 @@ type rotations struct {
 type finding struct {
 	outcome outcome
 	text    string
+	contact contacts.Contact // It is set only for the outcome announced, and so is next.
+	next    did.ID
 }
 
 // newRotations returns rotations that the caller must close.
@@ -113,7 +116,7 @@ func (r *rotations) tell(book contacts.Book) {
 	r.decideWaiting(book)
 	for _, f := range r.ready {
 		if f.outcome == announced {
-			r.flags.Notify.Tell("%s", f.text)
+			r.flags.WhileAnnounced(f.contact, wallet.MoveCause(f.contact, f.next), r.flags.Notify).Tell("%s", f.text)
 		} else {
 			r.flags.Notify.Warn("%s", f.text)
 		}
@@ -201,6 +204,7 @@ func (r *rotations) party(id did.ID, lookUp bool) (did.Party, error) {
 func (r *rotations) announce(book contacts.Book, c claim, contact contacts.Contact) bool {
 	next := book.Long(c.sender)
 	r.remember(contact, next, c.arrived)
+	c.contact = contact
 	about := topic{contact.Name, announced}
 	if r.found[about.keyOf(c)] {
 		return true
@@ -223,7 +227,7 @@ func (r *rotations) remember(contact contacts.Contact, next did.ID, arrived time
 	file, _ := r.flags.ContactsFile() // The contact is from that file.
 	if err := contacts.Announce(file, contact, next, arrived); err != nil && !r.warnedOfUnsaved {
 		r.warnedOfUnsaved = true
-		r.ready = append(r.ready, finding{failed, fmt.Sprintf("later commands cannot remind you of the new address of %s: %v", contact.Name, err)})
+		r.ready = append(r.ready, finding{outcome: failed, text: fmt.Sprintf("later commands cannot remind you of the new address of %s: %v", contact.Name, err)})
 	}
 }
 
@@ -240,11 +244,11 @@ func (r *rotations) add(about topic, c claim, text string) {
 	if r.counts[about] > maxFindings {
 		text = fmt.Sprintf("%s also claims a new address for %s, and further such claims are not listed; \"holdmail read NUMBER\" checks one message",
 			c.message(), cmp.Or(about.contact, "somebody"))
-		r.ready = append(r.ready, finding{failed, text})
+		r.ready = append(r.ready, finding{outcome: failed, text: text})
 		return
 	}
 	r.found[key] = true
-	r.ready = append(r.ready, finding{about.outcome, text})
+	r.ready = append(r.ready, finding{about.outcome, text, c.contact, c.sender})
 }
 
 func (t topic) keyOf(c claim) [sha256.Size]byte {

@@ -33,11 +33,21 @@ func partnerOf(book contacts.Book, c contacts.Contact) partner {
 	return p
 }
 
+// exact returns the partner without the former DIDs that are another contact's by now. A deletion must spare that contact's mail.
+func (p partner) exact(book contacts.Book) partner {
+	isOthers := func(id did.ID) bool {
+		_, isContact := book.Of(id)
+		return isContact && !isSame(id, p.DID)
+	}
+	p.dids, p.canonical = slices.DeleteFunc(slices.Clone(p.dids), isOthers), slices.DeleteFunc(slices.Clone(p.canonical), isOthers)
+	return p
+}
+
 // findPartner returns the partner that a name or a DID stands for.
-func (r Reading) findPartner(name string) (partner, error) {
-	book, err := r.ReadBook()
+func findPartner(f wallet.CorrespondentFlags, name string) (partner, error) {
+	book, err := f.ReadBook()
 	if contacts.IsDID(name) {
-		id, err := r.ParseDID(name)
+		id, err := f.ParseDID(name)
 		c, ok := book.Of(id)
 		if !ok {
 			c.DID = id

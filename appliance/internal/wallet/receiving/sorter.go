@@ -73,6 +73,9 @@ func (s *sorter) Save(m client.Message) error {
 
 func (s *sorter) leave(m client.Message) error {
 	s.after = m.ID
+	if p := s.visit.peek; p != nil {
+		p.hasLeft.Store(true)
+	}
 	return pickup.ErrLeave
 }
 

@@ -13,7 +13,10 @@ import (
 // noticeInterval is the time between two rounds of questions for notices.
 const noticeInterval = time.Minute
 
-// warnings reports what --follow finds, once for as long as it lasts.
+// lastCollect is the subject for what the last collect has found at all relays.
+const lastCollect = "collect"
+
+// warnings reports what a command finds, once for as long as it lasts.
 type warnings struct {
 	notify notice.Func
 
@@ -27,7 +30,9 @@ func (w *warnings) update(subject string, texts []string, sure bool) {
 	defer w.mu.Unlock()
 	before := w.reported[subject]
 	added := slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return slices.Contains(before, text) })
-	w.notify.WarnEach(added)
+	for _, text := range added {
+		w.notify.While("", func() bool { return w.has(text) })(notice.Notice{Kind: notice.Warning, Text: text})
+	}
 	if !sure {
 		const most = 100
 		texts = slices.Concat(added, before[:min(len(before), most)])
@@ -36,6 +41,18 @@ func (w *warnings) update(subject string, texts []string, sure bool) {
 		w.reported = map[string][]string{}
 	}
 	w.reported[subject] = texts
+}
+
+// has reports whether a text still holds for any subject.
+func (w *warnings) has(text string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, texts := range w.reported {
+		if slices.Contains(texts, text) {
+			return true
+		}
+	}
+	return false
 }
 
 // unreadPlaces keeps the unread places that each relay has reported, so that one command adds them all.
@@ -64,6 +81,7 @@ func (a adviser) watchAll(ctx context.Context, addresses []string, w *warnings) 
 			a.watchNotices(ctx, address, func(found findings, sure bool) {
 				w.update(relayName(address), found.notices, sure)
 				unread.warn(a, w, i, found, sure)
+				w.update(lastCollect, nil, sure) // these findings are newer
 			})
 		})
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
 )
 
@@ -83,6 +84,7 @@ func (s *schedule) isDue(now time.Time) bool {
 // combines all that wait for a proxy into one warning.
 func (p Retrier) Follow(ctx context.Context) {
 	type result struct {
+		name string
 		plan *schedule
 		delay
 	}
@@ -97,14 +99,18 @@ func (p Retrier) Follow(ctx context.Context) {
 	var told []string
 	for {
 		queues, warnings := p.pruneAndQueueEntries(letters.current())
-		p.notify.WarnEach(slices.DeleteFunc(slices.Clone(warnings), func(warning string) bool { return slices.Contains(told, warning) }))
+		p.notify.GiveEach(notice.Undelivered, slices.DeleteFunc(slices.Clone(warnings), func(warning string) bool { return slices.Contains(told, warning) }))
 		told = warnings
 		plans = plansFor(queues, plans)
 		// The most overdue queue goes first, so that slow queues cannot starve the others.
 		slices.SortStableFunc(queues, func(a, b queue) int { return plans[a[0].queueName()].due.Compare(plans[b[0].queueName()].due) })
 		round := new(transport.Silences)
 		for _, q := range queues {
-			plan := plans[q[0].queueName()]
+			name := q[0].queueName()
+			plan, isUrged := plans[name], p.Backlogs.isUrged(name)
+			if isUrged {
+				plan.due = time.Time{}
+			}
 			if !plan.isDue(time.Now()) {
 				continue
 			}
@@ -113,8 +119,9 @@ func (p Retrier) Follow(ctx context.Context) {
 				plan.running = true
 				busy++
 				turn := p
-				turn.Silences = plan.round
-				running.Go(func() { results <- result{plan, delayOf(turn.tryQueue(ctx, q))} })
+				turn.Silences, turn.isUrged = plan.round, isUrged
+				p.Backlogs.begin(name)
+				running.Go(func() { results <- result{name, plan, delayOf(turn.tryQueue(ctx, q))} })
 			}
 		}
 		if busy == 0 {
@@ -128,11 +135,13 @@ func (p Retrier) Follow(ctx context.Context) {
 			return
 		case <-time.After(outboxInterval):
 			p.outage.warn() // a slow relay need not hold the warning up
+		case <-p.Backlogs.urgings():
 		case r := <-results:
 			r.plan.running = false
 			busy--
-			p.Backlogs.note(r.left)
-			if r.plan.failed(r.delay, time.Now()) && ctx.Err() == nil {
+			isNews := r.plan.failed(r.delay, time.Now())
+			p.Backlogs.end(r.name, r.left, r.plan.due)
+			if isNews && ctx.Err() == nil {
 				p.outage.report(r.left)
 			}
 		}

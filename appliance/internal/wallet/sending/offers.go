@@ -187,20 +187,18 @@ func checkRoom(o transport.Offer, route did.Route, bytes int64) error {
 	if takesParts(o) && bytes <= limit {
 		return nil
 	}
-	var why string
+	why := "; its operator can raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and ARCHON_DIDCOMM_MAX_TOTAL_BYTES"
 	switch {
 	case o.Room == nil:
-		why = "that relay is too old for files in parts"
+		why = ", because that relay is too old for files in parts"
 	case *o.Room <= 0:
-		why = "the recipient's delivery policy limits size or lifetime, and so allows no files in parts"
+		why = ", because the recipient's delivery policy limits size or lifetime, and so allows no files in parts"
 	case !takesParts(o):
-		why = "its envelopes are too small for files in parts; its operator can raise ARCHON_DIDCOMM_UPLOAD_LIMIT"
+		why = ", because its envelopes are too small for files in parts; its operator can raise ARCHON_DIDCOMM_UPLOAD_LIMIT"
 	case limit == MaxDraftBytes:
-		why = "no relay takes more"
-	default:
-		why = "it has no more room for one sender; its operator can raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and ARCHON_DIDCOMM_MAX_TOTAL_BYTES"
+		why = ", because no relay takes more"
 	}
-	return unfit{fmt.Errorf("the message is too large for %s: it has %s, and the limit is %s, because %s",
+	return unfit{fmt.Errorf("the message is too large for %s: it has %s, and the limit is %s%s",
 		relayAt(route), roundedUp(bytes), cli.FileSize(limit), why)}
 }
 

@@ -53,7 +53,7 @@ func TestTheOffersDecideTheShapeOfADraft(t *testing.T) {
 		{"the fallback of a relay that is down", 4e6, []string{down, none}, whole, "geg", ""},
 		{"one is down, and the draft is small", 4e6, []string{tight, down}, whole, "gge", "502"},
 		{"one is down, and the draft is large", 20e6, []string{down, tight}, inParts, "gg", "502"},
-		{"too little room", 3.5e6, []string{tight}, unfitting, "g", "it has 3.5 MB, and the limit is 3.4 MB, because it has no more room"},
+		{"too little room", 3.5e6, []string{tight}, unfitting, "g", "it has 3.5 MB, and the limit is 3.4 MB; its operator can raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES"},
 		{"just too little room", 147.65e6, []string{roomyOffer}, unfitting, "g", "it has 147.7 MB, and the limit is 147.6 MB"},
 		{"a policy", 20e6, []string{wide}, unfitting, "g", "the limit is 16.7 MB, because the recipient's delivery policy"},
 		{"an older relay", 4e6, []string{`{"uploadLimit":5242880}`}, unfitting, "g", "the limit is 2.9 MB, because that relay is too old"},
@@ -128,7 +128,7 @@ func TestWithoutTorOnlyTheSendersRelayLetsADraftGo(t *testing.T) {
 
 func TestALongTextFailsBeforeItsFilesAreRead(t *testing.T) {
 	u := newUploading(t, 1)
-	_, err := u.writer().Prepare(t.Context(), contacts.Contact{DID: u.owner.DID()}, unread(t, strings.Repeat("x", 750e3), 20e6))
+	_, err := u.writer().Prepare(t.Context(), "", contacts.Contact{DID: u.owner.DID()}, unread(t, strings.Repeat("x", 750e3), 20e6))
 	wallettest.WantError(t, err, "attach the text as a file")
 	u.want(t, "g")
 }

@@ -129,7 +129,8 @@ func (p Retrier) Revive(names []string) error {
 
 func (e entry) revive(slot *outbox.Slot, l outbox.Letter, envelope []byte) error {
 	e.box.MarkFollowed(e.ID) // newer messages may have gone meanwhile; see markOlder for a failure
-	l.State, l.Since, l.Reason = outbox.Waiting, time.Now(), "it was given up, and is tried again"
+	l.Reason = fmt.Sprintf("it was %s, and is tried again", sent.StateOf(l))
+	l.State, l.Since, l.Dismissed = outbox.Waiting, time.Now(), false
 	if err := slot.Save(l, envelope); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package sending
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -180,7 +181,7 @@ func (o *ownLetter) packAnew(ctx context.Context) error {
 		o.save()
 		return nil
 	}
-	o.draft.id = uuid.NewString()
+	o.draft.id = cmp.Or(o.draft.id, uuid.NewString())
 	o.addHeader(ctx)
 	c := o.chooseOnce(ctx)
 	if c.shape == unfitting {

@@ -27,7 +27,7 @@ type Retrier struct {
 	// Attended means that a person sees the warnings. They then include the letters that were given up earlier, because
 	// the first warning may have gone to cron. SendWaiting then observes no backoff.
 	Attended bool
-	// Backlogs, unless it is nil, gets the cause of each attempt that fails in Follow.
+	// Backlogs, unless it is nil, learns of each attempt that fails in Follow, and can make a queue due.
 	Backlogs *Backlogs
 
 	identityFile string // the file may not exist
@@ -42,6 +42,8 @@ type Retrier struct {
 	follows bool
 	// onlySends is set by outbox --send. A slow attempt delays no other work there, so only large whole envelopes keep their backoff.
 	onlySends bool
+	// isUrged means that the sender has asked for this attempt, so it observes no backoff.
+	isUrged bool
 	// besideFollow means that the same command runs Follow, which uploads large letters.
 	besideFollow bool
 	// outage, if it is not nil, collects the letters of several calls for one warning.
@@ -203,7 +205,7 @@ func (p Retrier) retry(ctx context.Context, chosen func(outbox.Letter) bool) {
 	p, tell := p.withOutage()
 	defer tell()
 	queues, warnings := p.pruneAndQueue(chosen)
-	p.notify.WarnEach(warnings)
+	p.notify.GiveEach(notice.Undelivered, warnings)
 	var running sync.WaitGroup
 	turns := make(chan struct{}, maxQueues)
 	for i, q := range queues {
@@ -334,7 +336,7 @@ func (p Retrier) isLate() bool { return !p.until.IsZero() && time.Now().After(p.
 func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
 	// An upload goes on where it has stopped, but a try of a whole envelope that is refused again costs all its bytes.
 	isCheap := e.Upload != nil || e.Size < largeLetterBytes
-	if p.onlySends && (isCheap || p.Attended) {
+	if p.isUrged || (p.onlySends && (isCheap || p.Attended)) {
 		e.NextTry = time.Time{}
 	}
 	if e.cause = cmp.Or(ctx.Err(), p.heldBack(e.Letter), heldByTorsocks(e.Letter), p.leftToOthers(e), checkPause(e.Letter, time.Now())); e.cause != nil {
@@ -437,7 +439,7 @@ func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, l outbox.Lett
 // giveUp warns the user, and only then saves the state. A failure in between can repeat the warning, but cannot lose it.
 func (p Retrier) giveUp(slot *outbox.Slot, e entry, end outbox.Letter, envelope []byte) {
 	warning := fmt.Sprintf("%s is given up, and may not have arrived: %s%s", e, end.Reason, p.revivalAdvice(end))
-	if e.notify.WarnEach([]string{warning}) == nil {
+	if e.notify.GiveEach(notice.Undelivered, []string{warning}) == nil {
 		finish(slot, e, end, envelope)
 	}
 }

@@ -285,7 +285,7 @@ func TestOnlyCommandsForThatUploadLargeFiles(t *testing.T) {
 	wallettest.WantSaid(t, u.read(t), "to upload them, run: holdmail outbox --send --mail")
 	wallettest.WantError(t, u.send(t, text), "")
 	said, err := command(t, func(ctx context.Context) error { // the inbox uploads them itself
-		s, _ := u.writer().Prepare(ctx, contacts.Contact{DID: u.owner.DID()}, text)
+		s, _ := u.writer().Prepare(ctx, "", contacts.Contact{DID: u.owner.DID()}, text)
 		_, err := s.Submit(ctx)
 		return err
 	})
@@ -437,7 +437,7 @@ func TestASubmissionLeavesItsPartsToFollow(t *testing.T) {
 		opened++
 		return io.NopCloser(strings.NewReader(string(photo.files[0].content))), nil
 	})
-	s, err := u.writer().Prepare(t.Context(), contacts.Contact{DID: u.owner.DID()}, d)
+	s, err := u.writer().Prepare(t.Context(), "", contacts.Contact{DID: u.owner.DID()}, d)
 	if err != nil || opened != 0 {
 		t.Fatalf("Prepare has opened %d files, and returns %v; want none", opened, err)
 	}

@@ -176,7 +176,7 @@ func TestAnErrorPageMakesNoVideoTooLarge(t *testing.T) {
 	for _, status := range []int{403, 404, 408, 500} {
 		u := newUploading(t, 1)
 		u.answerAll(answer{status: status}, 'g')
-		_, err := u.writer().Prepare(t.Context(), contacts.Contact{DID: u.owner.DID()}, unread(t, "", 20e6))
+		_, err := u.writer().Prepare(t.Context(), "", contacts.Contact{DID: u.owner.DID()}, unread(t, "", 20e6))
 		wallettest.WantError(t, err, "")
 
 		photo := draftWith("look", photoBytes)

@@ -116,8 +116,8 @@ func (o *ownLetter) take(d Draft) error {
 type Submission struct{ o *ownLetter }
 
 // Prepare looks the recipient up, and returns an error if the draft cannot be sent. For large files it asks the recipient's
-// relay. ctx must also last for Submit.
-func (w Writer) Prepare(ctx context.Context, to contacts.Contact, d Draft) (Submission, error) {
+// relay. ctx must also last for Submit. id is a new UUID for the message and its copy, or "" for any.
+func (w Writer) Prepare(ctx context.Context, id string, to contacts.Contact, d Draft) (Submission, error) {
 	switch {
 	case d.IsEmpty():
 		return Submission{}, errors.New("the message is empty")
@@ -129,7 +129,7 @@ func (w Writer) Prepare(ctx context.Context, to contacts.Contact, d Draft) (Subm
 		return Submission{}, err
 	}
 	defer o.hangUp()
-	d.salt = rand.Text()
+	d.id, d.salt = id, rand.Text()
 	if err := o.take(d); err != nil {
 		return Submission{}, err
 	}

@@ -108,7 +108,7 @@ func (c Copy) shortened() Copy {
 }
 
 // Slot is the place for the copy of one letter in the outbox. Its user must have the lock of that letter. All methods
-// but Keep do nothing if the letter has no copy.
+// but Keep and Open do nothing if the letter has no copy.
 type Slot struct {
 	folder Folder
 	letter string
@@ -131,6 +131,15 @@ func (s Slot) find() (name, bool) {
 func (s Slot) HasCopy() bool {
 	_, ok := s.find()
 	return ok
+}
+
+// Open decrypts the copy with the secrets of its sender. It needs no lock.
+func (s Slot) Open(secrets []didcrypt.Secret) (Copy, error) {
+	n, ok := s.find()
+	if !ok {
+		return Copy{}, fs.ErrNotExist
+	}
+	return Entry{Path: s.folder.pathOf(n)}.Open(secrets)
 }
 
 // Begin prepares the slot for a new letter. last is the state of the letter that the outbox has had with this id, or

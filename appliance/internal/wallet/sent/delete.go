@@ -1,7 +1,6 @@
 package sent
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -17,38 +16,48 @@ import (
 // DeleteBefore removes the copies that were written before a time, and returns how many. It spares those of the letters in
 // the outbox, and those that the secrets do not open, because identities may share the folder.
 func (f Folder) DeleteBefore(ctx context.Context, end time.Time, secrets []didcrypt.Secret) (deleted int, err error) {
-	pending, err := namesIn(f.pending())
-	ended, endedErr := namesIn(string(f))
-	if err := cmp.Or(err, endedErr); err != nil {
-		return 0, err
-	}
-	old := slices.DeleteFunc(append(slices.DeleteFunc(pending, f.isInOutbox), ended...), func(n name) bool { return !n.written.Before(end) })
-	stems := make([]string, len(old))
-	for i, n := range old {
-		stems[i] = n.stem()
-	}
-	err = inbox.Inbox(filepath.Dir(string(f))).Unindex(stems, func() (err error) {
-		deleted, err = f.delete(ctx, old, secrets)
-		return err
+	return f.deleteIf(ctx, func(n name) bool {
+		if !n.written.Before(end) || (n.letter != "" && f.isInOutbox(n)) {
+			return false
+		}
+		_, err := Entry{Path: f.pathOf(n)}.Open(secrets)
+		return err == nil
 	})
-	return deleted, err
 }
 
-// delete removes those of the copies that the secrets open, and returns how many.
-func (f Folder) delete(ctx context.Context, names []name, secrets []didcrypt.Secret) (deleted int, err error) {
-	for _, n := range names {
-		if ctx.Err() != nil {
-			break
-		}
-		if _, err := (Entry{Path: f.pathOf(n)}).Open(secrets); err != nil {
-			continue
-		}
-		if err := owned.RemoveAll(f.pathOf(n)); err != nil {
-			return deleted, err
-		}
-		deleted++
+// Delete removes the copies with these values of Entry.Name, and returns how many. It spares those of the letters that may
+// still be delivered.
+func (f Folder) Delete(ctx context.Context, names []string) (deleted int, err error) {
+	isChosen := map[string]bool{}
+	for _, name := range names {
+		isChosen[name] = true
 	}
-	return deleted, context.Cause(ctx)
+	return f.deleteIf(ctx, func(n name) bool { return isChosen[n.stem()] && !f.stateOf(n).IsOpen() })
+}
+
+func (f Folder) deleteIf(ctx context.Context, isChosen func(name) bool) (deleted int, err error) {
+	names, err := f.names()
+	if err != nil {
+		return 0, err
+	}
+	names = slices.DeleteFunc(names, func(n name) bool { return ctx.Err() != nil || !isChosen(n) })
+	stems := make([]string, len(names))
+	for i, n := range names {
+		stems[i] = n.stem()
+	}
+	err = inbox.Inbox(filepath.Dir(string(f))).Unindex(stems, func() error {
+		for _, n := range names {
+			if ctx.Err() != nil {
+				break
+			}
+			if err := owned.RemoveAll(f.pathOf(n)); err != nil {
+				return err
+			}
+			deleted++
+		}
+		return context.Cause(ctx)
+	})
+	return deleted, err
 }
 
 // isInOutbox reports whether the outbox lists the letter of a pending copy, or a command is at work on it.

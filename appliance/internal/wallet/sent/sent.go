@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 )
 
@@ -143,6 +144,35 @@ func (f Folder) listPending(recipients map[string]did.ID) (found []Entry, err er
 		}
 	}
 	return found, nil
+}
+
+// StateOfRecent returns the state of the message with this id if it is among the newest copies, and otherwise Unknown.
+func (f Folder) StateOfRecent(id string, secrets []didcrypt.Secret) State {
+	const maxOpened = 100
+	names, _ := f.names() // the state is then unknown
+	slices.SortFunc(names, func(a, b name) int { return b.written.Compare(a.written) })
+	for _, n := range names[:min(len(names), maxOpened)] {
+		if c, _ := (Entry{Path: f.pathOf(n)}).Open(secrets); c.ID != "" && c.ID == id {
+			return f.stateOf(n)
+		}
+	}
+	return Unknown
+}
+
+// names returns the copies of all senders.
+func (f Folder) names() ([]name, error) {
+	pending, errPending := namesIn(f.pending())
+	ended, errEnded := namesIn(string(f))
+	return append(pending, ended...), cmp.Or(errPending, errEnded)
+}
+
+// stateOf returns the state of a copy, which may be pending.
+func (f Folder) stateOf(n name) State {
+	if n.letter == "" {
+		return n.state
+	}
+	state, _ := n.stateIn(f.outbox())
+	return state
 }
 
 // name is the name of a copy's file.

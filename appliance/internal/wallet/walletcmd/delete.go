@@ -20,17 +20,42 @@ import (
 
 // Delete removes messages from the mail folder of an identity.
 type Delete struct {
-	Numbers   []wallet.Number `arg:"" optional:"" name:"number" help:"The numbers that \"holdmail read\" has printed with the messages."`
-	OlderThan cli.Age         `placeholder:"AGE" help:"Delete the messages that arrived longer ago than this, such as 90d, and your copies of that age. Messages that were not shown, were not opened, or have an unsaved file stay, and so does the outbox."`
+	Which     []string `arg:"" optional:"" name:"name-or-number" help:"The numbers that \"holdmail read\" has printed with the messages. Or one contact or DID, for the whole conversation with your own messages; at a terminal, this asks first."`
+	OlderThan cli.Age  `placeholder:"AGE" help:"Delete the messages that arrived longer ago than this, such as 90d, and your copies of that age. Messages that were not shown, were not opened, or have an unsaved file stay, and so does the outbox."`
 	wallet.MailFlags
 	wallet.ContactsFlag
 }
 
 func (d Delete) Validate() error {
-	if (len(d.Numbers) > 0) == (d.OlderThan > 0) {
-		return errors.New("want either the numbers of messages, or --older-than")
+	if (len(d.Which) > 0) == (d.OlderThan > 0) {
+		return errors.New("want either the numbers of messages, a name, or --older-than")
 	}
-	return nil
+	_, err := d.numbers()
+	return err
+}
+
+// name returns the argument that chooses a conversation, or "". Digits are never a name, even if a contact has that name.
+func (d Delete) name() string {
+	if len(d.Which) != 1 {
+		return ""
+	}
+	if _, isNumber := wallet.ParseNumber(d.Which[0]); isNumber || strings.Trim(d.Which[0], "0123456789 ") == "" {
+		return ""
+	}
+	return d.Which[0]
+}
+
+func (d Delete) numbers() ([]wallet.Number, error) {
+	if d.name() != "" {
+		return nil, nil
+	}
+	numbers := make([]wallet.Number, len(d.Which))
+	for i, text := range d.Which {
+		if err := numbers[i].UnmarshalText([]byte(text)); err != nil {
+			return nil, fmt.Errorf("%w: give numbers, or one name, in quotes if it has spaces", err)
+		}
+	}
+	return numbers, nil
 }
 
 // Run prints how many messages and copies it has deleted. It checks all numbers first, and works offline.
@@ -51,7 +76,13 @@ func (d Delete) Run(ctx context.Context) error {
 	end := time.Now().Add(-time.Duration(d.OlderThan))
 	book, _ := d.ReadBook() // a message that needs a contact's keys then does not open
 	opener := wallet.OfflineOpener(owner, folder, book)
-	entries, err := d.choose(ctx, opener, end)
+	var entries []inbox.Entry
+	var own []string
+	if d.name() != "" {
+		entries, own, err = d.chooseConversation(ctx, owner.DID(), opener)
+	} else {
+		entries, err = d.choose(ctx, opener, end)
+	}
 	if err != nil {
 		return cli.Interrupted(ctx, err)
 	}
@@ -65,6 +96,8 @@ func (d Delete) Run(ctx context.Context) error {
 	copies := 0
 	if err == nil && d.OlderThan > 0 {
 		copies, err = sent.In(string(folder)).DeleteBefore(ctx, end, wallet.SecretsOf(owner))
+	} else if err == nil && len(own) > 0 {
+		copies, err = sent.In(string(folder)).Delete(ctx, own)
 	}
 	_, unprinted := fmt.Printf("%d deleted\n", messages+copies)
 	return cli.Interrupted(ctx, cmp.Or(err, unprinted))
@@ -72,8 +105,8 @@ func (d Delete) Run(ctx context.Context) error {
 
 // choose returns the entries with the numbers, or else those that may go because they have arrived before end.
 func (d Delete) choose(ctx context.Context, opener *letter.Opener, end time.Time) ([]inbox.Entry, error) {
-	if len(d.Numbers) > 0 {
-		return d.Numbered(opener.Inbox, d.Numbers...)
+	if numbers, _ := d.numbers(); len(numbers) > 0 { // Validate has checked them
+		return d.Numbered(opener.Inbox, numbers...)
 	}
 	aged, err := opener.ArrivedBefore(ctx, end)
 	tellOfSpared("have not opened", aged.Unopened)

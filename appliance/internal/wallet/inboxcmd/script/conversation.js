@@ -1,6 +1,6 @@
 // Shows the conversation with a proved sender or a contact.
 /* global element, size, count, pause, part, setText, showItems, button, tag, stateTag, textOf, fullDate, senderOf, ask, reasonOf, refresh,
-  openMessage */
+  openMessage, deleteChoice */
 /* exported ConversationView */
 'use strict';
 
@@ -10,10 +10,10 @@ const conversationUI = {
   turns: part('turns', HTMLElement),
   status: part('turns-status', HTMLElement),
   earlier: part('earlier', HTMLButtonElement),
+  delete: part('delete-conversation', HTMLButtonElement),
 };
 
 const LOOKING = 'Looking for earlier messages…';
-const CANCELLING = 'Cancelling…';
 const FIRST_TURNS = 50;
 const TEXTS_AT_ONCE = 50;
 // A stranger can choose characters that take a browser seconds to lay out.
@@ -36,8 +36,8 @@ class ConversationView {
   textLength = 0;
   /** @type {((unread: string[]) => void) | undefined} Gets the earlier unread messages once, when the first update has found them all. */
   onShown;
-  /** @type {Map<string, string>} What has become of each click on "Cancel", by the id of the message. */
-  cancellations = new Map();
+  /** @type {Set<string>} The ids of the messages that are being cancelled. */
+  cancellations = new Set();
   /** @type {Conversation | undefined} */
   result;
 
@@ -57,6 +57,7 @@ class ConversationView {
       conversationUI.turns.replaceChildren();
       conversationUI.others.replaceChildren();
     });
+    conversationUI.delete.onclick = () => deleteChoice({ ids: [], with: did });
     conversationUI.earlier.onclick = () => {
       this.count *= 2;
       setText(conversationUI.status, LOOKING);
@@ -130,8 +131,8 @@ class ConversationView {
     const { turns, isComplete, hasEarlier, doubtful } = this.result;
     let { problem } = this.result;
     if (doubtful > 0) problem += ` Only in the list: ${count(doubtful, 'message')} that may be from this sender, but could not be proved or opened.`;
-    const items = turns.map(({ received, own }) => ({ row: received && this.filledIn(received), own, cancellation: own && this.cancellations.get(own.id) }));
-    showItems(conversationUI.turns, items, ({ row, own, cancellation }) => own ? this.ownTurnOf(own, cancellation) : this.turnOf(/** @type {Row} */ (row)));
+    const items = turns.map(({ received, own }) => ({ row: received && this.filledIn(received), own, isCancelling: own && this.cancellations.has(own.id) }));
+    showItems(conversationUI.turns, items, ({ row, own, isCancelling }) => own ? this.ownTurnOf(own, isCancelling) : this.turnOf(/** @type {Row} */ (row)));
     if (this.openID && !this.onShown) showItems(conversationUI.others, othersIn(items.flatMap(({ row }) => row ?? []), this.openID), pointerTo);
     setText(conversationUI.status, isComplete ? problem : LOOKING);
     conversationUI.earlier.hidden = !hasEarlier;
@@ -160,7 +161,7 @@ class ConversationView {
   }
 
   /** @param {OwnMessage} message */
-  ownTurnOf({ id, to, written, state, isOpen, remark, text, notes, upload }, cancellation = '') {
+  ownTurnOf({ id, to, written, state, isOpen, remark, text, notes, upload }, isCancelling = false) {
     const lines = ['sent', 'sending', 'waiting'].includes(state) ? notes : [`State: ${remark}`, ...notes];
     return element('li', { className: 'own' },
       turnHead(written, element('span', { className: 'name' }, 'You'), stateTag(state)),
@@ -168,16 +169,16 @@ class ConversationView {
       ...lines.map((line) => element('p', { className: 'quiet', translate: false }, line)),
       upload && isOpen ? progressOf(upload) : '',
       isOpen ? Object.assign(button('Cancel this message', () => this.cancel({ id, to })), { id: `cancel-${id}` }) : '',
-      cancellation && element('p', { className: cancellation === CANCELLING ? 'quiet' : 'box bad', role: 'alert' }, cancellation));
+      isCancelling ? element('p', { className: 'quiet', role: 'alert' }, 'Cancelling…') : '');
   }
 
   /** @param {Calls['cancel'][0]} message */
   async cancel(message) {
-    if (this.cancellations.get(message.id) === CANCELLING) return;
-    this.cancellations.set(message.id, CANCELLING); // it waits for an attempt that is under way
+    if (this.cancellations.has(message.id)) return;
+    this.cancellations.add(message.id); // it waits for an attempt that is under way
     this.show();
-    const failure = await ask('cancel', message).then(() => '', reasonOf);
-    this.cancellations.set(message.id, failure);
+    await ask('cancel', message).catch(() => {}); // the next update has the warning
+    this.cancellations.delete(message.id);
     this.show();
     refresh();
   }

@@ -1,4 +1,4 @@
-// Lists the files of the open message, and shows its photos.
+// Lists the files of the open message, and shows its photos and videos.
 /* global element, count, size, part, button, dataURLOf, request, reasonOf, refresh */
 /* exported clearFiles, showFiles, pictureOf, withinBudget */
 'use strict';
@@ -9,6 +9,8 @@ const FILES_AT_ONCE = 100;
 const MAX_LEFT_OUT = 5; // names beside the button for the ZIP
 const DOWNLOADING = 'Downloading…';
 const MAX_SHOWN_PIXELS = 100e6; // of one message; a small file can decode to gigabytes
+const VIDEO_PIXELS = 25e6; // what a video counts as
+const MAX_LOADED_VIDEO_BYTES = 16 << 20; // a larger one waits for a click
 
 function clearFiles() {
   filesUI.zip.replaceChildren();
@@ -18,7 +20,7 @@ function clearFiles() {
 
 /**
  * @param {Message} message
- * @param {AbortSignal} signal ends the loading of photos
+ * @param {AbortSignal} signal ends the loading of photos and videos
  */
 function showFiles(message, signal) {
   const { row, files } = message;
@@ -34,6 +36,7 @@ function showFiles(message, signal) {
       const item = element('li', { translate: false }, headOf(file, () => download(file.saveAs, status, () => request('file', place))), status);
       if (file.unshown && !file.problem) item.append(element('p', { className: 'quiet' }, `The picture is not shown, because ${file.unshown}.`));
       filesUI.list.append(item);
+      if (file.video && !file.problem) offerVideo(item, file, place, budget, signal);
       if (!file.picture) continue;
       loading = loading.then(async () => {
         const content = await contentOf(await request('file', place, signal));
@@ -60,6 +63,44 @@ function headOf(file, save) {
   if (file.problem) return names;
   names.append(element('p', { className: 'quiet' }, size(file.bytes), file.saveAs === file.name ? '' : `, as ${file.saveAs}`));
   return element('div', { className: 'line' }, names, Object.assign(button('Download', save), { ariaLabel: `Download ${file.saveAs}` }));
+}
+
+/**
+ * Adds a player to an item if the video is small and the budget has room for it, and otherwise a button that plays it.
+ * @param {HTMLElement} item
+ * @param {Attachment} file
+ * @param {Calls['file'][0]} place
+ * @param {{pixels: number}} budget
+ * @param {AbortSignal} signal frees the video
+ */
+function offerVideo(item, file, place, budget, signal) {
+  const status = element('p', { className: 'quiet', role: 'status' });
+  const play = Object.assign(button('Play', () => load(true)), { ariaLabel: `Play ${file.saveAs}` });
+  const load = async (/** @type {boolean} */ autoplay) => {
+    play.hidden = true;
+    status.textContent = 'Loading the video…';
+    try {
+      const content = await contentOf(await request('file', place, signal));
+      signal.throwIfAborted();
+      const src = URL.createObjectURL(content.slice(0, content.size, file.video));
+      signal.addEventListener('abort', () => URL.revokeObjectURL(src));
+      const player = element('video', { src, autoplay, controls: true, playsInline: true, preload: 'metadata', ariaLabel: file.name });
+      player.onerror = () => {
+        player.remove();
+        status.textContent = 'This browser cannot play the video. Download it instead.';
+      };
+      play.replaceWith(player);
+      status.textContent = '';
+      if (autoplay) player.focus();
+    } catch (error) {
+      play.hidden = false;
+      status.textContent = reasonOf(error);
+    }
+  };
+  item.append(play, status);
+  if (file.bytes > MAX_LOADED_VIDEO_BYTES || budget.pixels < VIDEO_PIXELS) return;
+  budget.pixels -= VIDEO_PIXELS;
+  load(false);
 }
 
 /** @param {Message} message */

@@ -1,6 +1,6 @@
-// Starts the page, and keeps it up to date with the mail folder. Only loading the page and its button fetch mail.
+// Starts the page, and keeps it up to date with the mail folder. While it is visible, the command watches the relays.
 /* global element, size, pause, part, setText, textOf, fullDate, ask, reasonOf, isOfLink, changeSession, obstacleOfLink, listQuery, startList, showList,
-  markCurrent, startWriting, keptDrafts, clearFailuresOfLink, clearUpDoubts, showNotices, view, startReading, updateView */
+  needsIDs, startSteadyRows, holdList, showOutbox, tellOfSent, markCurrent, startWriting, keptDrafts, clearFailuresOfLink, clearUpDoubts, showNotices, view, startReading, updateView */
 /* exported state, showPanes */
 'use strict';
 
@@ -40,6 +40,7 @@ let asksForMail = false;
 
 async function start() {
   startList();
+  startSteadyRows();
   startReading();
   startWriting();
   pageUI.fetch.addEventListener('click', fetchMail);
@@ -48,7 +49,6 @@ async function start() {
   addEventListener('focus', resumePolls);
   onhashchange = followLink;
   addEventListener('submit', () => setText(pageUI.renewed, ''));
-  fetchMail();
   for (;;) {
     const woken = new Promise((resolve) => { wake = () => resolve(undefined); });
     const milliseconds = await update().catch(backOff);
@@ -77,7 +77,7 @@ async function followLink() {
   if (!obstacle) clearFailuresOfLink();
   failedPolls = 0;
   view?.conversation?.update(-1);
-  fetchMail();
+  refresh();
 }
 
 /**
@@ -141,13 +141,17 @@ function showFailure(error) {
 
 /** Shows the present state, and returns the milliseconds until the next update. */
 async function update() {
-  const query = { ...listQuery, open: view?.id ?? '' };
+  const query = { ...listQuery, open: view?.id ?? '', withIDs: needsIDs(), isVisible: !document.hidden };
   const wasAsking = asksForMail;
   const silence = setTimeout(showFailure, SILENCE_MILLISECONDS, SILENT);
   const next = await ask('state', query).finally(() => clearTimeout(silence));
   failedPolls = 0;
+  const restoreList = holdList();
   setText(pageUI.problem, next.problem);
-  if (query.search !== listQuery.search || query.onlyNew !== listQuery.onlyNew) return 0;
+  tellOfSent(next.sent);
+  const isOutdated = query.search !== listQuery.search || query.onlyNew !== listQuery.onlyNew || (needsIDs() && !query.withIDs);
+  if (isOutdated) return 0;
+  const isFirst = !state;
   state = next;
   document.title = state.unread > 0 ? `Inbox (${state.unread})` : 'Inbox';
   setText(pageUI.fetched, fetchText(wasAsking || asksForMail));
@@ -157,11 +161,13 @@ async function update() {
   pageUI.own.hidden = pageUI.actions.hidden = pageUI.panes.hidden = false;
   clearUpDoubts();
   showNotices(state);
+  showOutbox(state);
+  restoreList();
   updateView(query.open);
   showList(state);
   showPanes();
   if (state.left > 0) return 0;
-  return state.fetch.pending > 0 || state.rows.some(({ sender }) => sender === 'lookingUp') ? 500 : POLL_MILLISECONDS;
+  return isFirst || state.fetch.pending > 0 || state.rows.some(({ sender }) => sender === 'lookingUp') ? 500 : POLL_MILLISECONDS;
 }
 
 /** @param {boolean} isAsking */

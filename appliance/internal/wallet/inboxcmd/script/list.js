@@ -1,6 +1,7 @@
 // Shows the list of messages, with its search and its selection.
-/* global element, count, part, setText, showItems, tag, shortDate, senderOf, refresh, openMessage, deleteMessages */
-/* exported listQuery, startList, showList, markCurrent, focusRow */
+/* global element, count, part, setText, showItems, tag, shortDate, senderOf, refresh, openMessage, deleteChoice, pointedRow, keepSteady,
+  releaseRows */
+/* exported listQuery, startList, needsIDs, showList, markCurrent, focusRow */
 'use strict';
 
 const listUI = {
@@ -18,6 +19,13 @@ const listUI = {
 const FIRST_ROWS = 50;
 const listQuery = { search: '', onlyNew: false, count: FIRST_ROWS };
 
+/** @type {Set<string>} The ids of the selected matches, loaded or not. Mail that comes later is not among them. */
+let selected = new Set();
+/** The owner has chosen "Select all", and the command has not yet named all matches. */
+let wantsAll = false;
+/** @type {Pick<State, 'rows' | 'matches'>} */
+let listed = { rows: [], matches: 0 };
+
 function startList() {
   listUI.search.addEventListener('input', () => changeQuery({ search: listUI.search.value.trim() }));
   listUI.onlyNew.addEventListener('click', () => changeQuery({ onlyNew: !listQuery.onlyNew }));
@@ -26,20 +34,32 @@ function startList() {
     changeQuery({ count: 2 * listQuery.count });
   });
   listUI.all.addEventListener('change', () => {
-    for (const box of checkboxes()) box.checked = listUI.all.checked;
+    wantsAll = listUI.all.checked;
+    selected.clear();
+    showSelection();
+    refresh();
+  });
+  listUI.rows.addEventListener('change', ({ target }) => {
+    if (!(target instanceof HTMLInputElement)) return;
+    if (target.checked) selected.add(target.value);
+    else selected.delete(target.value);
+    wantsAll = false;
     showSelection();
   });
-  listUI.rows.addEventListener('change', showSelection);
   listUI.rows.addEventListener('keydown', moveFocus);
   listUI.delete.addEventListener('click', async () => {
-    if (await deleteMessages(selection())) listUI.all.focus();
+    if (await deleteChoice({ ids: [...selected], with: '' })) listUI.all.focus();
   });
 }
 
 /** @param {Partial<typeof listQuery>} change */
 function changeQuery(change) {
   Object.assign(listQuery, { count: FIRST_ROWS }, change);
-  if (!change.count) listUI.scroll.scrollTop = 0;
+  if (!change.count) {
+    wantsAll = false;
+    releaseRows();
+    listUI.scroll.scrollTop = 0;
+  }
   listUI.onlyNew.ariaPressed = String(listQuery.onlyNew);
   setText(listUI.summary, busyText());
   refresh();
@@ -51,9 +71,13 @@ function busyText() {
 
 /** @param {State} state */
 function showList(state) {
-  const selected = new Set(selection());
-  const dated = state.rows.map((row) => ({ row, date: shortDate(row.arrived) }));
-  showItems(listUI.rows, dated, ({ row, date }) => rowOf(row, date, selected.has(row.id)));
+  if (state.left === 0) { // a message that has left the list is no longer selected
+    selected = new Set(state.ids.filter((id) => wantsAll || selected.has(id)));
+    wantsAll = false;
+  }
+  listed = { rows: [...state.rows, ...pushedOut(state)], matches: state.matches };
+  const dated = listed.rows.map((row) => ({ row, date: shortDate(row.arrived) }));
+  keepSteady(() => showItems(listUI.rows, dated, ({ row, date }) => rowOf(row, date)));
   showSelection();
   setText(listUI.summary, summaryOf(state));
   setText(listUI.onlyNew, count(state.unread, 'new', 'new'));
@@ -63,8 +87,19 @@ function showList(state) {
   listUI.progress.value = 1 - state.left / Math.max(1, state.total);
 }
 
+/**
+ * Returns the rows down to the one under the pointer, if new mail has pushed them beyond the end of the list.
+ * @param {State} state
+ */
+function pushedOut({ rows, matches }) {
+  const end = listed.rows.findIndex(({ id }) => id === rows.at(-1)?.id);
+  const pointed = pointedRow();
+  return end < 0 || matches <= rows.length ? [] : listed.rows.slice(end + 1, listed.rows.findIndex(({ id }) => id === pointed) + 1);
+}
+
 /** @param {State} state */
-function summaryOf({ left, matches }) {
+function summaryOf({ left, matches, hint }) {
+  if (hint) return hint;
   if (left > 0) return busyText();
   return listQuery.search ? count(matches, 'match', 'matches') : count(matches, 'message');
 }
@@ -72,36 +107,30 @@ function summaryOf({ left, matches }) {
 /**
  * @param {Row} row
  * @param {string} date
- * @param {boolean} checked
  */
-function rowOf(row, date, checked) {
+function rowOf(row, date) {
   const opener = element('button', { type: 'button', id: `row-${row.id}`, onclick: () => openMessage(row) },
     element('span', { className: 'line' }, element('span', { className: 'line sender grow' }, ...senderOf(row)), element('time', { className: 'quiet' }, date)),
     element('span', { className: 'line' },
       element('span', { className: 'start grow', dir: 'auto', translate: false }, row.start),
       row.files > 0 ? tag(count(row.files, 'file')) : '',
       row.unread ? tag('new', 'new') : ''));
-  if (row.sender === 'self') return element('li', {}, opener);
-  const box = element('input', { type: 'checkbox', id: `select-${row.id}`, value: row.id, checked, ariaLabel: 'Select' });
+  const box = element('input', { type: 'checkbox', id: `select-${row.id}`, value: row.id, ariaLabel: 'Select' });
   box.setAttribute('aria-labelledby', `${box.id} ${opener.id}`);
   return element('li', { className: row.unread ? 'unread' : '' }, element('label', {}, box), opener);
 }
 
-function checkboxes() {
-  return [...listUI.rows.querySelectorAll('input')];
-}
-
-/** Returns the ids of the selected messages. A message that has left the list is not selected. */
-function selection() {
-  return checkboxes().filter((box) => box.checked).map((box) => box.value);
+/** Reports whether the list needs the ids of all matches. */
+function needsIDs() {
+  return wantsAll || selected.size > 0;
 }
 
 function showSelection() {
-  const selected = selection().length;
-  listUI.all.checked = selected > 0 && selected === checkboxes().length;
-  listUI.all.indeterminate = selected > 0 && !listUI.all.checked;
-  listUI.delete.hidden = selected === 0;
-  setText(listUI.delete, `Delete ${selected}`);
+  for (const box of listUI.rows.querySelectorAll('input')) box.checked = wantsAll || selected.has(box.value);
+  listUI.all.checked = wantsAll || (selected.size > 0 && selected.size === listed.matches);
+  listUI.all.indeterminate = selected.size > 0 && !listUI.all.checked;
+  listUI.delete.hidden = selected.size === 0;
+  setText(listUI.delete, `Delete ${selected.size.toLocaleString('en')}`);
 }
 
 /** @param {string} id of the open message, or '' */

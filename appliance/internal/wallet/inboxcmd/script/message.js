@@ -1,7 +1,7 @@
 // Opens a message in the pane beside the list, and marks it as read.
 /* global element, part, setText, showItems, button, code, textOf, fullDate, senderOf, ask, reasonOf, refresh, showFailure, state, showFiles,
   ConversationView, writeTo, hideWriting, view, readingUI, changeView, OFFLINE */
-/* exported namingUI, openMessage, showOwnHead, nameSender */
+/* exported namingUI, openMessage, showOwnHead, nameSender, markAs */
 'use strict';
 
 const namingUI = { form: part('naming', HTMLFormElement), name: part('name', HTMLInputElement), outcome: part('named', HTMLElement) };
@@ -46,10 +46,10 @@ async function showReceived(opened) {
   showFiles(message, signal);
   if (message.from) {
     opened.conversation = new ConversationView(message.from, id, signal);
-    opened.conversation.onShown = (earlier) => markRead([...earlier, id]);
+    opened.conversation.onShown = (earlier) => markAs('mark', [...earlier, id]);
     await opened.conversation.update(-1);
   } else {
-    await markRead([id]);
+    await markAs('mark', [id]);
   }
   if (message.error && !message.row.number) { // the advice in the error needs the number
     message.error = (await ask('message', id, signal)).error || message.error;
@@ -83,9 +83,12 @@ function showOwnHead(row) {
   if (contact && !state.offline) writeTo(contact.did, contact.name);
 }
 
-/** @param {string[]} ids */
-function markRead(ids) {
-  marking = marking.then(() => ask('mark', ids)).then(refresh, showFailure);
+/**
+ * @param {'mark' | 'unread'} call
+ * @param {string[]} ids
+ */
+function markAs(call, ids) {
+  marking = marking.then(() => ask(call, ids)).then(refresh, showFailure);
   return marking;
 }
 

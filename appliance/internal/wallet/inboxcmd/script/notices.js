@@ -1,24 +1,21 @@
-// Shows the warnings, and the mail that waits in the outbox.
-/* global element, count, part, showItems, button, fullDate, ask, refresh, showFailure, draftInSight */
+// Shows the warnings.
+/* global element, part, showItems, button, fullDate, ask, refresh, showFailure, draftInSight */
 /* exported showNotices, warnOfDraft */
 'use strict';
 
 const noticesUI = {
   missed: part('missed', HTMLElement),
   banners: part('notices', HTMLElement),
-  waiting: part('waiting', HTMLElement),
   write: part('write', HTMLElement),
 };
 
 /** @param {State} state */
-function showNotices({ notices, waiting, offline }) {
+function showNotices({ notices }) {
   const draft = draftInSight();
   // The draft in sight shows its own failure, unless that response was lost.
   const own = notices.find(({ token }) => token && token === draft?.token && token !== draft.unconfirmed?.token);
   if (own && draft?.state !== 'sending' && !document.hidden) ask('dismiss', own.id).catch(() => {}); // the next update tries again
   showItems(noticesUI.banners, notices.filter((notice) => notice !== own).reverse(), noticeOf);
-  const unfolded = new Set([...noticesUI.waiting.querySelectorAll('[open] > summary')].map(({ id }) => id));
-  showItems(noticesUI.waiting, waiting.map((backlog) => ({ backlog, offline })), ({ backlog }) => backlogOf(backlog, offline, unfolded));
 }
 
 /**
@@ -32,23 +29,9 @@ function warnOfDraft(draft, what) {
     noticesUI.write.focus();
     draft.banner?.remove();
   });
+  draft.banner?.remove();
   draft.banner = element('div', { className: 'box line bad' }, element('p', { className: 'grow' }, 'Your message to ', element('bdi', {}, draft.name), ` ${what}`), dismiss);
   noticesUI.missed.append(draft.banner);
-}
-
-/**
- * @param {Backlog} backlog
- * @param {boolean} offline
- * @param {Set<string>} unfolded the ids of the lines that the owner has unfolded
- */
-function backlogOf({ to, name, messages, until, cause }, offline, unfolded) {
-  const id = `waiting-${to}`;
-  const when = `Mail leaves only while holdmail inbox runs${offline ? ' without --offline' : ''}.`;
-  return element('details', { open: unfolded.has(id) },
-    element('summary', { id }, `${count(messages, 'message waits', 'messages wait')} for `, element('bdi', { translate: false }, name), '. ',
-      element('span', { className: 'quiet' }, when)),
-    element('p', { translate: false }, `Cause: ${cause}`),
-    element('p', { className: 'quiet' }, `The attempts${messages > 1 ? ' for the oldest' : ''} go on until ${fullDate(until)}.`));
 }
 
 /** @param {Notice} notice */

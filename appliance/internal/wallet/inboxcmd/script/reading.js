@@ -1,7 +1,7 @@
 // Runs the pane beside the list, which has the open message or a new one.
-/* global element, count, part, setText, showItems, code, ask, refresh, showPanes, showFailure, state, listQuery, focusRow, clearFiles,
-  showFiles, ConversationView, writeTo, hideWriting, moveDraft, namingUI, nameSender, showHead, showOwnHead */
-/* exported view, startReading, updateView, deleteMessages */
+/* global element, part, showItems, code, ask, refresh, showPanes, state, listQuery, focusRow, clearFiles,
+  showFiles, ConversationView, writeTo, hideWriting, moveDraft, namingUI, nameSender, showHead, showOwnHead, markAs, deleteChoice */
+/* exported view, startReading, updateView */
 'use strict';
 
 /**
@@ -19,7 +19,7 @@ const readingUI = {
   title: part('title', HTMLElement),
   details: part('details', HTMLElement),
   delete: part('delete', HTMLButtonElement),
-  deleting: part('deleting', HTMLElement),
+  unread: part('unread', HTMLButtonElement),
   caution: part('caution', HTMLElement),
   text: part('text', HTMLElement),
   recipient: part('recipient', HTMLElement),
@@ -47,7 +47,11 @@ function startReading() {
     if (event.key === 'Escape' && !event.isComposing) backToList();
   });
   readingUI.contact.addEventListener('change', startMessage);
-  readingUI.delete.addEventListener('click', () => view && deleteMessages([view.id]));
+  readingUI.delete.addEventListener('click', () => view && deleteChoice({ ids: [view.id], with: '' }));
+  readingUI.unread.addEventListener('click', () => {
+    if (view) markAs('unread', [view.id]);
+    backToList();
+  });
   namingUI.form.addEventListener('submit', nameSender);
   addEventListener('popstate', () => {
     if (location.hash) return; // a new link leaves the pane open
@@ -76,7 +80,8 @@ function changeView(next) {
   for (const used of [readingUI.details, readingUI.caution, readingUI.text, readingUI.advice, namingUI.outcome]) used.replaceChildren();
   namingUI.form.reset();
   namingUI.form.hidden = true;
-  readingUI.delete.hidden = !next?.id || Boolean(next.isOwn);
+  readingUI.delete.hidden = !next?.id;
+  readingUI.unread.hidden = !next?.id || Boolean(next.isOwn);
   readingUI.recipient.hidden = next?.id !== '';
   clearFiles();
   hideWriting();
@@ -156,18 +161,4 @@ function updateContacts() {
   const hasChanged = readingUI.contact.value !== chosen || before.get(chosen) !== contactDIDs.get(chosen);
   const hasFirstContact = before.size === 0 && contactDIDs.size > 0;
   if (view?.id === '' && (hasChanged || hasFirstContact)) startMessage();
-}
-
-/**
- * Asks once, and reports whether the messages are deleted.
- * @param {string[]} ids
- */
-async function deleteMessages(ids) {
-  const what = ids.length === 1 ? 'this message and its files' : `${count(ids.length, 'message')} and their files`;
-  if (readingUI.deleting.textContent || !confirm(`Delete ${what}? This cannot be undone.`)) return false;
-  setText(readingUI.deleting, 'Deleting…'); // it may wait for a read
-  const deleted = await ask('delete', ids).catch(showFailure);
-  setText(readingUI.deleting, '');
-  refresh();
-  return deleted;
 }

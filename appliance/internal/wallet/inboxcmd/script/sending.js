@@ -81,7 +81,7 @@ function outcomeOf(attempt) {
 function clearUpDoubts() {
   for (const draft of keptDrafts()) {
     const { unconfirmed } = draft;
-    if (!unconfirmed || unconfirmed.outcome) continue;
+    if (!unconfirmed || unconfirmed.hasGone) continue;
     outcomeOf(unconfirmed).then((outcome) => {
       if (draft.unconfirmed === unconfirmed && !['sending', 'shrinking'].includes(draft.state)) takeOutcome(draft, unconfirmed, outcome);
     }, () => {}); // the next update asks again
@@ -117,7 +117,7 @@ async function makeAttempt(draft, dropped, recipient, transfer) {
   });
   if (outcome?.state === 'not sent') signal.throwIfAborted();
   if (outcome && takeOutcome(draft, attempt, outcome)) {
-    if (signal.aborted) changeDraft(draft, draft.state, `It was too late to stop. ${draft.outcome || 'You can cancel the message in the conversation.'}`);
+    if (signal.aborted) changeDraft(draft, draft.state, `It was too late to stop. ${draft.outcome || 'You can cancel the message in the outbox.'}`);
     return;
   }
   changeDraft(draft, 'editing', '', { unconfirmed: attempt });
@@ -159,12 +159,12 @@ function unreadableText({ name }) {
 function takeOutcome(draft, attempt, { state, reason }) {
   if (state === 'unknown') return false;
   attempt.hasGone = state !== 'not sent';
+  draft.banner?.remove(); // the doubt is over, and the command has its own notice for a failure
   if (attempt.hasGone && attempt.content !== fingerprintOf(draft)) {
     showDraft();
     return false;
   }
   if (attempt.hasGone || draft.unconfirmed === attempt) draft.unconfirmed = undefined;
-  draft.banner?.remove(); // the command has its own notice for a failure
   if (state === 'not sent') changeDraft(draft, 'refused', `Not sent: ${reason}`);
   else if (state === 'waiting') changeDraft(draft, 'editing', '', { text: '', files: [], folders: [] }); // the state shows what waits
   else changeDraft(draft, 'sent', 'Sent. The recipient\'s relay has your message.', { text: '', files: [], folders: [] });

@@ -1,5 +1,5 @@
 // Calls holdmail inbox. The Go types with the same names explain the members, and a test compares them.
-/* global session */
+/* global session, lostLink */
 /* exported ask, request, reasonOf, submit, changeSession, obstacleOfLink, isOfLink */
 'use strict';
 
@@ -7,7 +7,7 @@
  * @typedef {'contact' | 'earlier' | 'former' | 'stranger' | 'unproved' | 'unopened' | 'lookingUp' | 'self'} Sender
  * @typedef {{id: string, number: number, unread: boolean, arrived: string, sender: Sender, name: string, start: string,
  *   isCut: boolean, files: number, state?: string}} Row
- * @typedef {{name: string, saveAs: string, bytes: number, picture: string, unshown: string, problem: string}} Attachment
+ * @typedef {{name: string, saveAs: string, bytes: number, picture: string, video: string, unshown: string, problem: string}} Attachment
  * @typedef {{row: Row, from: string, claim: string, written?: string, error: string, text: string, files: Attachment[]}} Message
  * @typedef {{id: string, to: string, written: string, state: string, isOpen: boolean, remark: string, text: string,
  *   notes: string[], upload?: {done: number, bytes: number}}} OwnMessage
@@ -16,17 +16,19 @@
  * @typedef {{id: string, text: string, isCut: boolean}} TurnText
  * @typedef {{state: 'sent' | 'waiting' | 'not sent' | 'unknown', reason: string}} Outcome
  * @typedef {{id: number, text: string, isWarning: boolean, time: string, token?: string}} Notice
- * @typedef {{to: string, name: string, messages: number, until: string, cause: string}} Backlog
- * @typedef {{rows: Row[], matches: number, left: number, total: number, unread: number, open: Row | null, openGone: boolean,
+ * @typedef {{key: string, state: string, name: string, start: string, nextTry?: string, until: string, cause: string, canTry: boolean}} Queued
+ * @typedef {{sender: Sender, name: string, messages: number}} Share
+ * @typedef {{isComplete: boolean, ids: string[], shares: Share[], waiting: number}} Tally
+ * @typedef {{rows: Row[], matches: number, ids: string[], hint: string, left: number, total: number, unread: number, open: Row | null, openGone: boolean,
  *   contacts: {name: string, did: string}[], version: number, problem: string,
- *   fetch: {pending: number, bytes: number, succeeded?: string, failed: boolean}, notices: Notice[], waiting: Backlog[],
+ *   fetch: {pending: number, bytes: number, succeeded?: string, failed: boolean}, notices: Notice[], waiting: Queued[], sent: Queued[],
  *   command: {version: string, run: string}, offline: boolean, link: string, maxDraftBytes: number, maxAttachments: number,
  *   maxFolderEntries: number, maxFolderDepth: number, contactFlags: string}} State
  * @typedef {{name: string, bytes: number, modified: number}} DraftFile
  * @typedef {{name: string, modified: number, entries: {path: string, isFolder: boolean, bytes: number, modified: number}[]}} DraftFolder
  *
  * @typedef {object} Calls The argument and the result of each call.
- * @property {[{search: string, onlyNew: boolean, count: number, open: string}, State]} state
+ * @property {[{search: string, onlyNew: boolean, count: number, open: string, withIDs: boolean, isVisible: boolean}, State]} state
  * @property {[{}, {}]} fetch
  * @property {[string, Message]} message
  * @property {[string, OwnMessage]} copy
@@ -35,19 +37,24 @@
  * @property {[{with: string, count: number, open: string, backTo: string}, Conversation]} conversation
  * @property {[string[], TurnText[]]} texts
  * @property {[string[], boolean]} mark
+ * @property {[string[], boolean]} unread
+ * @property {[{ids: string[], with: string}, Tally]} count
  * @property {[string[], boolean]} delete
  * @property {[{contact?: string, replyTo?: string, text: string, files: DraftFile[], folders: DraftFolder[]}, {token: string, refusal: string}]} prepare
  * @property {[string, Outcome]} end
  * @property {[{id: string, to: string}, {}]} cancel
+ * @property {[string, {}]} try
+ * @property {[string, {}]} withdraw
+ * @property {[string, {}]} accept
  * @property {[{id: string, name: string}, {}]} name
  * @property {[number, {}]} dismiss
  */
 
-const LOST = 'holdmail inbox does not respond. Look at its terminal: if it has ended, run it again, and open its new link.';
-const USED_UP = 'This link is used up or too old. For a new one, press Enter where holdmail inbox runs, or run it again.';
+const LOST = lostLink('holdmail inbox');
+const USED_UP = 'This link is used up, too old, or from before a restart. For a new link, press Enter where holdmail inbox runs, or run it again.';
 const OTHER_IDENTITY = 'The new link belongs to another identity.';
 const OTHER_VERSION = 'The new link belongs to another version of holdmail.';
-const NO_ROWS = { search: '', onlyNew: false, count: 0, open: '' };
+const NO_ROWS = { search: '', onlyNew: false, count: 0, open: '', withIDs: false, isVisible: false };
 
 /** The command has certainly not carried out the call. */
 class Refusal extends Error {}
