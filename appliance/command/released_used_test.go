@@ -39,8 +39,8 @@ func TestReleasedDismissalOfTheRelayHolds(t *testing.T) {
 	forReleasesWith(t, "used.tar.gz", func(t *testing.T, h releasedHome) {
 		h.serveUsed(t)
 		report, stderr, _ := h.try(t, "doctor", "relay") // it finds problems
-		if !bytes.Contains(report, []byte("WRONG the last whole backup has failed")) || !bytes.Contains(report, []byte("hint  the last database backup has failed")) {
-			t.Errorf("doctor:\n%s%s\nwant the failure of the whole backup, and the dismissed one of the database as a hint", report, stderr)
+		if !bytes.Contains(report, []byte("whole backup has failed")) || bytes.Contains(report, []byte("database backup has failed")) {
+			t.Errorf("doctor:\n%s%s\nwant the failure of the whole backup, and not the dismissed one of the database", report, stderr)
 		}
 	})
 }

@@ -33,7 +33,7 @@ type Watch struct {
 	StateFile string // remembers what was posted, so that a restart repeats nothing; its folder must exist
 	Name      string // the first line of each post, such as "holdmail pull on laptop"
 
-	// Check returns all findings, without those that are dismissed. A problem that it leaves out has ended.
+	// Check returns all findings after doctor.Dismissed.Apply. A problem that it leaves out has ended.
 	Check func(ctx context.Context) []doctor.Finding
 	Log   *slog.Logger // gets the failures of calls; may be nil
 
@@ -73,6 +73,8 @@ func (w Watch) check(ctx context.Context, _ time.Time, _ bool) (r alert.Result) 
 		case f.Wrong():
 			p := status.Problem{Kind: string(problemkind.Kind(f.Kind).OrOther(f.Last)), Subject: f.Subject, Text: f.Text, Remedy: f.Do, Count: f.Count, Last: f.Last}
 			r.Problems = append(r.Problems, alert.Problem{Problem: p, Key: cmp.Or(f.Key, f.Text), Unsure: f.Unsure})
+		case f.Lasting:
+			r.Dismissed = append(r.Dismissed, f.Key)
 		case f.Key != "" && f.Hint != "":
 			r.Untested = append(r.Untested, f.Key)
 		}
