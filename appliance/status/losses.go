@@ -49,6 +49,8 @@ type AllLosses struct {
 	Full Loss `json:"full,omitzero"`
 	// FullUnlisted is the same for the last few other mailboxes that have refused mail since the start.
 	FullUnlisted Loss `json:"fullUnlisted,omitzero"`
+	// MaybeFull counts the refusals at all other mailboxes, if the relay no longer knows which has refused last, and that one may still be full.
+	MaybeFull Loss `json:"maybeFull,omitzero"`
 
 	ExpiringMail     Expiring `json:"expiringMail,omitzero"` // mail of listed owners, unless its sender has shortened its life
 	ExpiringWebhooks Expiring `json:"expiringWebhooks,omitzero"`

@@ -40,7 +40,8 @@ type Finding struct {
 	// Lasting marks a hint about a fault that still holds, so that not all is well.
 	Lasting bool `json:"lasting,omitempty"`
 
-	dismissAdvice string // the part of Do that recommends a dismissal
+	dismissAdvice string // the part of Do that a dismissal ends
+	isOver        bool   // a dismissal leaves no hint, although alerts treat the problem as a condition
 
 	// Unsure means that alerts neither post the problem nor take it for ended.
 	Unsure bool `json:"-"`
@@ -115,11 +116,16 @@ func (f *Finding) Adding(advice string) *Finding {
 	return f
 }
 
-// OrDismiss appends the advice to dismiss a problem, which its hint then leaves out. advice begins with its punctuation.
-func (f *Finding) OrDismiss(advice string) *Finding {
+// UntilDismissed appends advice that the hint of a dismissed problem leaves out. advice begins with its punctuation.
+func (f *Finding) UntilDismissed(advice string) *Finding {
 	f.Do += advice
 	f.dismissAdvice = advice
 	return f
+}
+
+// EndedAt is like LastAt for a condition of which nothing holds once the operator has dismissed it.
+func (f *Finding) EndedAt(t time.Time) {
+	f.Last, f.isOver = t, true
 }
 
 // Past marks a hint as one about past events, of which the last was at a time. name tells it from other hints, and never changes.
@@ -177,7 +183,7 @@ func (d Dismissed) Apply(all []Finding) (rest []Finding) {
 		case f.Optional:
 			f.Lasting = true
 			f.Do, f.Hint = "", "you have dismissed this problem, so it is only a hint; if it ends and comes back, doctor reports it as a problem again"
-		case isUnchanged && problemkind.Kind(f.Kind).Row().Alert == problemkind.Condition:
+		case isUnchanged && !f.isOver && problemkind.Kind(f.Kind).Row().Alert == problemkind.Condition:
 			f.Lasting = true
 			f.Do, f.Hint = "", "you have dismissed this problem, but it still holds: "+strings.Replace(f.Do, f.dismissAdvice, "", 1)
 		case isUnchanged:

@@ -85,7 +85,7 @@ func (f *findings) closedFilter(s *sample) {
 		do := fmt.Sprintf("compare it with holdmail hook show --body %d, run holdmail hook set %s with the right --if for each condition%s", s.lastPush.Number, name, replay)
 		f.Wrong(problemkind.FieldMissing, do, "hook %s: the field %s of --if was %s in each of the last pushes, so no event passes the filter; the last, "+QuotedEvent+"%s",
 			name, field, was, s.lastPush.Number, s.lastPush.Received.Local().Format(time.DateTime)).About(name + " " + field).LastAt(s.lastPush.Received).
-			OrDismiss("; if only other events have the field, run holdmail doctor --dismiss")
+			UntilDismissed("; if only other events have the field, run holdmail doctor --dismiss")
 		isWrong = true
 	}
 	if isWrong || s.reason == nil {

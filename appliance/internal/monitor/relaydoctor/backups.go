@@ -97,12 +97,12 @@ func (f *findings) nightlyBackup(s status.Snapshot) {
 func (f *findings) otherBackup(r status.BackupResult, now time.Time, how status.Installation) {
 	switch age, day := now.Sub(r.Succeeded), r.Succeeded.Format(time.DateOnly); {
 	case !r.Failed.IsZero():
-		f.Wrong(problemkind.BackupFailed, "correct that, and run the same holdmail backup command again", backupFailed, r.Kind, r.Cause).
-			About(string(r.Kind)).LastAt(r.Failed).OrDismiss("; if that backup is not needed, run " + how.Command("doctor --dismiss"))
+		f.Wrong(problemkind.BackupFailed, "correct that, and run the same holdmail backup command again; if that backup is not needed, run "+how.Command("doctor --dismiss"),
+			backupFailed, r.Kind, r.Cause).About(string(r.Kind)).EndedAt(r.Failed)
 	case r.Succeeded.IsZero():
 	case age > dailyStopped && r.Succeeded.Sub(r.DailySince) >= dailySpan:
-		f.Wrong(problemkind.DailyStopped, "find out why cron, or whatever started them, does not", "%s backups were made every day, but none since %s", r.Kind, day).
-			About(string(r.Kind)).LastAt(r.Succeeded).OrDismiss("; if you have ended them, run " + how.Command("doctor --dismiss"))
+		f.Wrong(problemkind.DailyStopped, "find out why cron, or whatever started them, does not; if you have ended them, run "+how.Command("doctor --dismiss"),
+			"%s backups were made every day, but none since %s", r.Kind, day).About(string(r.Kind)).EndedAt(r.Succeeded)
 	case age >= 0 && age <= backupsStopped:
 		f.OK("the last %s backup has succeeded, on %s", r.Kind, day)
 	}

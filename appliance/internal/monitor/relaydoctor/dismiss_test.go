@@ -19,8 +19,12 @@ func TestADismissalLeavesOnlyWhatStillHolds(t *testing.T) {
 		remedy     string // in the hint that stays; "" if none does
 	}{
 		{"a full mailbox", "is full", status.Snapshot{Losses: &status.AllLosses{Full: once}}, makeRoom},
-		{"a full mailbox at an open relay", "full", status.Snapshot{Access: open, Losses: &status.AllLosses{Mail: refused, FullUnlisted: once}}, makeRoom},
-		{"a failed backup", "backup has failed", status.Snapshot{BackupResults: []status.BackupResult{{Kind: "whole", Failed: now}}}, "backup command again"},
+		{"a full mailbox at an open relay", "is full", status.Snapshot{Access: open, Losses: &status.AllLosses{Mail: refused, FullUnlisted: once}}, makeRoom},
+		{"its refusals", "was full", status.Snapshot{Access: open, Losses: &status.AllLosses{Mail: refused, FullUnlisted: once}}, ""},
+		{"the same after a restart", "may still be full", status.Snapshot{Access: open, Losses: &status.AllLosses{Mail: refused, MaybeFull: once}}, makeRoom},
+		{"a failed nightly backup", "backup has failed", status.Snapshot{BackupResults: []status.BackupResult{{Kind: status.NightlyBackup, Failed: now}}}, "start holdmail-backup"},
+		{"another failed backup", "backup has failed", status.Snapshot{BackupResults: []status.BackupResult{{Kind: "whole", Failed: now}}}, ""},
+		{"daily backups that were ended", "every day", status.Snapshot{BackupResults: []status.BackupResult{{Kind: "whole", DailySince: now.AddDate(0, 0, -9), Succeeded: now.AddDate(0, 0, -5)}}}, ""},
 		{"refused mail", "refused for lack of room", status.Snapshot{Losses: &status.AllLosses{NoRoom: once}}, ""},
 		{"refused mail at an open relay", "was full", status.Snapshot{Access: open, Losses: &status.AllLosses{Mail: refused}}, ""},
 		{"expired junk", "expired", status.Snapshot{Losses: &status.AllLosses{Mail: status.Losses{Expired: once}}}, ""},
@@ -43,7 +47,7 @@ func TestADismissalLeavesOnlyWhatStillHolds(t *testing.T) {
 			tt.s.Dismissed = doctor.Dismiss(before)
 			switch after := check(); {
 			case tt.remedy == "" && len(after) == 0:
-			case tt.remedy == "", len(after) != 1, !after[0].Lasting, !strings.Contains(after[0].Hint, tt.remedy), strings.Contains(after[0].Hint, "--dismiss"):
+			case tt.remedy == "", len(after) != 1, !after[0].Lasting, !strings.Contains(after[0].Hint, tt.remedy), strings.Contains(after[0].Hint, "holdmail doctor"):
 				t.Errorf("after the dismissal: %+v, want the remedy %q", after, tt.remedy)
 			}
 		})

@@ -115,7 +115,7 @@ func (f *findings) leftBehind(all []status.LeftBehind, how status.Installation) 
 			subject = l.Since.UTC().Format(time.RFC3339Nano) + " "
 		}
 		f.Wrong(problemkind.LeftBehind, l.Remedy, "%s", l.Summary()).About(subject + l.Store).LastAt(l.Since).
-			OrDismiss(". If you do not need that mail, run " + how.Command("doctor --dismiss"))
+			UntilDismissed(". If you do not need that mail, run " + how.Command("doctor --dismiss"))
 	}
 }
 

@@ -51,8 +51,8 @@ func (f *findings) losses(s status.Snapshot) {
 		f.Wrong(problemkind.WebhooksExpiring, fetchAtHome, "webhook deliveries that are about to expire: %d, the first %s", e.Count, e.In())
 	}
 	if full := l.Full; full.Count > 0 {
-		f.Wrong(problemkind.MailboxFull, makeRoom+doctorNames(s.Installation),
-			"the mailbox of an owner on the list is full, at least for one sender; deposits that were refused: %d, the last at %s", full.Count, at(full)).LastAt(full.Last)
+		f.Wrong(problemkind.MailboxFull, makeRoom, "the mailbox of an owner on the list is full, at least for one sender; deposits that were refused: %d, the last at %s", full.Count, at(full)).
+			LastAt(full.Last).UntilDismissed(doctorNames(s.Installation))
 	}
 	if lost := l.NoRoom; recent(lost, lostFor) {
 		f.Wrong(problemkind.MailRefused, "make room, and have the owners ask their senders to send again what is missing"+thenDismiss(s.Installation)+doctorNames(s.Installation),
@@ -80,15 +80,20 @@ func (f *findings) losses(s status.Snapshot) {
 		}
 		f.Hint(advice, "messages that expired before they were fetched, in all: %d, the last at %s", lost.Count, at(lost)).Past("all expired mail", lost.Last)
 	}
-	told := l.Full.Plus(l.NoRoom)
-	if full := l.FullUnlisted; full.Count > 0 && isOpen(s) {
-		f.Hint(makeRoom+"; "+listThem, "a mailbox is full, at least for one sender; the last deposit was refused at %s", at(full)).Lasting = true
-		told = told.Plus(full)
+	adviceIfOpen := "that mail is lost unless its senders send it again"
+	switch {
+	case !isOpen(s):
+	case l.FullUnlisted.Count > 0:
+		f.Hint(makeRoom+"; "+listThem, "a mailbox is full, at least for one sender; the last deposit was refused at %s", at(l.FullUnlisted)).Lasting = true
+	case l.MaybeFull.Count > 0:
+		f.Hint(makeRoom+"; "+listThem, "a mailbox may still be full, at least for one sender; the last deposit was refused at %s", at(l.MaybeFull)).Lasting = true
+	default:
+		adviceIfOpen = "if that goes on, " + makeRoom + "; " + listThem
 	}
-	if lost := l.Mail.Refused.Plus(l.OpenPayload.Refused); recent(lost, hintFor) && lost.Last.After(told.Last) {
+	if lost := l.Mail.Refused.Plus(l.OpenPayload.Refused); recent(lost, hintFor) && lost.Last.After(l.Full.Plus(l.NoRoom).Last) {
 		advice := "holdmail read tells each owner about its own; docs/limits.md explains the room"
 		if isOpen(s) {
-			advice = "if that goes on, " + makeRoom + "; " + listThem
+			advice = adviceIfOpen
 		}
 		f.Hint(advice, "deposits that were refused because a mailbox or the relay was full, in all: %d, the last at %s", lost.Count, at(lost)).Past("all refused mail", lost.Last)
 	}

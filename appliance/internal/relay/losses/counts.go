@@ -72,6 +72,7 @@ const (
 	allWebhooks    = "all/webhooks"
 	allOpenPayload = "all/openpayload"
 	allListed      = "listed"
+	allUnlisted    = "unlisted" // has only refusals
 	mailboxes      = "mailbox/"
 	hooks          = "hook/"
 )

@@ -76,12 +76,22 @@ func (r *Record) fullUnlisted(ctx context.Context) (sum status.Loss) {
 	return sum
 }
 
-// isFull reports whether the mail from before the last refusal still takes a fifth of a cap that has not been raised since.
-// One sender is refused at a quarter, and anybody can cause a refusal with an envelope that is too large for an empty mailbox.
-// Short-lived mail makes room by itself. If a sender's share of all mail is less than that quarter, four fifths of it are enough.
+// MaybeFull returns the refusals for others than listed owners, if the last is from an earlier run or another relay, and a
+// store with these figures could still have the mail that caused it. The store keeps no DID by which to look at that mailbox.
+func (r *Record) MaybeFull(ctx context.Context, store status.Store) status.Loss {
+	if store.Failing || store.Oldest == nil {
+		return status.Loss{}
+	}
+	c, _ := r.tally.Get(ctx, allUnlisted) // the status of the store shows a failure
+	isWatched := slices.ContainsFunc(r.unlisted.list(), func(m refusing) bool { return m.refused.Last >= c.Refused.Last })
+	if isWatched || store.Oldest.UnixMilli() > c.Refused.Last || !r.fills(storage.Totals{Bytes: store.Bytes, Messages: store.Messages}, c) {
+		return status.Loss{}
+	}
+	return c.Refused.loss()
+}
+
+// isFull reports whether the mail from before the last refusal still fills a mailbox. Short-lived mail makes room by itself.
 func (r *Record) isFull(ctx context.Context, owner did.ID, c counts) (bool, error) {
-	isRaised := func(limit, limitThen int64) bool { return limit > cmp.Or(limitThen, limit) }
-	maxBytes := min(r.Caps.RecipientBytes, cmp.Or(4*r.SourceBytes, r.Caps.RecipientBytes))
 	var held storage.Totals
 	for m, err := range r.Mail.List(ctx, string(owner), "") {
 		if err != nil || m.Received.After(c.Refused.loss().Last) {
@@ -92,11 +102,20 @@ func (r *Record) isFull(ctx context.Context, owner did.ID, c counts) (bool, erro
 		}
 		held.Bytes += m.Size
 		held.Messages++
-		bySize := 5*held.Bytes >= maxBytes && !isRaised(r.Caps.RecipientBytes, c.MaxBytes)
-		byCount := 5*held.Messages >= r.Caps.RecipientMessages && !isRaised(r.Caps.RecipientMessages, c.MaxMessages)
-		if bySize || byCount {
+		if r.fills(held, c) {
 			return true, nil
 		}
 	}
 	return false, nil
+}
+
+// fills reports whether mail takes a fifth of a cap that has not been raised since the last refusal in c. One sender is
+// refused at a quarter, and anybody can cause a refusal with an envelope that is too large for an empty mailbox.
+// If a sender's share of all mail is less than that quarter, four fifths of it are enough.
+func (r *Record) fills(held storage.Totals, c counts) bool {
+	isRaised := func(limit, limitThen int64) bool { return limit > cmp.Or(limitThen, limit) }
+	maxBytes := min(r.Caps.RecipientBytes, cmp.Or(4*r.SourceBytes, r.Caps.RecipientBytes))
+	bySize := 5*held.Bytes >= maxBytes && !isRaised(r.Caps.RecipientBytes, c.MaxBytes)
+	byCount := 5*held.Messages >= r.Caps.RecipientMessages && !isRaised(r.Caps.RecipientMessages, c.MaxMessages)
+	return bySize || byCount
 }

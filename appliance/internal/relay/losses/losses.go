@@ -128,6 +128,7 @@ func (r *Record) count(totalKey, owner string, c counts, matters bool) {
 	}
 	if !isListed && c.Refused.N > 0 {
 		r.unlisted.add(did.ID(owner), c.Refused)
+		events = append(events, total(allUnlisted, counts{Refused: c.Refused, MaxBytes: r.Caps.RecipientBytes, MaxMessages: r.Caps.RecipientMessages}))
 	}
 	r.tally.Add(events...)
 }

@@ -230,6 +230,7 @@ func (a *Appliance) readStore(ctx context.Context) storeFigures {
 	figures, answered := hang.Unless(a.stores.Stalled(), func() (f storeFigures) {
 		f.losses = a.lossStatus(ctx) // this comes first, because it removes expired mail
 		f.store = a.storeStatus(ctx)
+		f.losses.MaybeFull = a.losses.MaybeFull(ctx, f.store)
 		if server := a.stores.Server; server != nil {
 			f.risks = server.Risks()
 		}

@@ -92,11 +92,14 @@ func TestAFullMailboxStaysAHintOnTheStatusPageUntilItIsRead(t *testing.T) {
 				t.Errorf("the %s relay still shows past refusals: %s", access, got)
 			}
 			checkLookIn(t, browser, b, "status-full-"+access)
+			r.stop(t)
+			r.start(t)
+			b.showStatus(t, r)
+			b.sees(t, "#hints", "full, at least for one sender", "have the owner fetch and remove the mail")
 
 			if _, err := r.connections(t, 1)[0].drain(ann); err != nil {
 				t.Fatal(err)
 			}
-			outcomeOf(t, r.command("doctor", "relay", "--dismiss"))
 			b.showStatus(t, r)
 			if got := b.text(t, "#verdict, #hints"); strings.Contains(got, " full") {
 				t.Errorf("after the owner has read, the %s relay says %s", access, got)
