@@ -2,6 +2,7 @@ package bolt
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/changes"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 // Copy returns a copy of the store at one moment, for a backup. It has everything that was committed
@@ -31,6 +33,9 @@ func (s *Store) Copy(ctx context.Context, progress func(copied int64)) (*os.File
 		return nil, fmt.Errorf("copying the store: %w", err)
 	}
 	defer end()
+	if err := s.Lost(); err != nil { // no restore would accept the copy
+		return nil, fmt.Errorf("copying the store: %w", judge(ctx, s.path, boltfile.Store, err))
+	}
 	c := copier{from: s.view, space: s.writer.space, progress: progress, streamed: s.mustStream(), clock: func() []byte {
 		s.age.Now()
 		return s.age.Save()
@@ -71,15 +76,19 @@ func copyFile(ctx context.Context, path string, progress func(copied int64)) (*o
 		return nil, err
 	}
 	defer db.Close()
-	if err := boltfile.View(db, checkHead); err != nil { // no restore would accept the copy
-		return nil, err
-	}
 	space, err := diskspace.New(path, 0)
 	if err != nil {
 		return nil, err
 	}
 	defer space.Close()
-	view := func(fn func(*bbolt.Tx) error) error { return boltfile.View(db, fn) }
+	changes, err := readRedo(db, space.File())
+	if err != nil {
+		return nil, err
+	}
+	view := func(fn func(*layered.Tx) error) error { return layered.View(db, changes, fn) }
+	if err := view(checkUsable); err != nil { // no restore would accept the copy
+		return nil, err
+	}
 	c := copier{from: view, space: space, progress: progress, streamed: space.Size() > maxMappedCopy()}
 	return c.copy(ctx, path)
 }
@@ -87,7 +96,7 @@ func copyFile(ctx context.Context, path string, progress func(copied int64)) (*o
 // copier copies a store into a new file. It works in steps, because a long read transaction would make
 // the store's file grow and could block the writer (docs/dev/storage.md).
 type copier struct {
-	from        func(func(*bbolt.Tx) error) error // calls a function in a read transaction
+	from        func(func(*layered.Tx) error) error // calls a function in a read transaction
 	to          *bbolt.DB
 	space       *diskspace.Space
 	spareBytes  int64         // bytes of the disk that stay free besides the floor
@@ -154,7 +163,7 @@ func duplicate(f *os.File, name string) (*os.File, error) {
 
 func (c *copier) fill(ctx context.Context, f *os.File) (err error) {
 	if c.streamed {
-		return c.from(func(from *bbolt.Tx) error { return c.stream(ctx, f, from) })
+		return c.from(func(from *layered.Tx) error { return c.stream(ctx, f, from) })
 	}
 	if c.to, err = openUnnamed(f); err != nil {
 		return err
@@ -164,28 +173,48 @@ func (c *copier) fill(ctx context.Context, f *os.File) (err error) {
 		err = c.passes(ctx)
 	}
 	if err == nil {
-		err = c.to.Update(c.finishHead)
+		err = layered.Update(c.to, c.finishHead)
 	}
 	return errors.Join(err, c.to.Close())
 }
 
-// finishHead sets the clock of the copy, and removes closedKey, which is about the other file.
-func (c *copier) finishHead(tx *bbolt.Tx) error {
+// finishHead gives the copy the head that headOfCopy returns for its present one.
+func (c *copier) finishHead(tx *layered.Tx) error {
 	head := tx.Bucket(headBucket)
-	if err := head.Delete(closedKey); err != nil || c.clock == nil {
-		return err
+	values, err := c.headOfCopy(head)
+	err = errors.Join(err, head.Delete(closedKey), head.Delete(redoKey))
+	for key, value := range values {
+		err = cmp.Or(err, head.Put([]byte(key), value))
 	}
-	return changeHead(tx, func(*bbolt.Tx) error { return head.Put(clockKey, c.clock()) })
+	return err
+}
+
+// headOfCopy returns the values of a head with the clock of the copy, and without what is about the other file.
+func (c *copier) headOfCopy(head tree) (map[string][]byte, error) {
+	values := map[string][]byte{}
+	err := head.ForEach(func(key, value []byte) error {
+		values[string(key)] = bytes.Clone(value)
+		return nil
+	})
+	delete(values, string(closedKey))
+	changed := withoutRedo(values)
+	if c.clock != nil {
+		values[string(clockKey)], changed = c.clock(), true
+	}
+	if changed && checkHead(head.Tx()) == nil {
+		values[string(headSumKey)] = sumOfHead(values)
+	}
+	return values, err
 }
 
 func (c *copier) createTrees() error {
-	return c.from(func(from *bbolt.Tx) error {
+	return c.from(func(from *layered.Tx) error {
 		version, err := checkSchema(from)
 		if err != nil {
 			return err
 		}
 		c.trees = trees(version)
-		return c.to.Update(func(to *bbolt.Tx) error {
+		return layered.Update(c.to, func(to *layered.Tx) error {
 			for _, p := range c.trees {
 				if err := p.create(to); err != nil {
 					return err
@@ -205,7 +234,7 @@ func (c *copier) passes(ctx context.Context) error {
 			return err
 		}
 	}
-	return c.from(func(from *bbolt.Tx) (err error) {
+	return c.from(func(from *layered.Tx) (err error) {
 		for more := true; more && err == nil; {
 			more, err = c.step(ctx, func(to *bbolt.Tx) (bool, error) { return c.copyTrees(to, from) })
 		}
@@ -217,7 +246,7 @@ func (c *copier) passes(ctx context.Context) error {
 func (c *copier) pass(ctx context.Context) error {
 	for more := true; more; {
 		start := time.Now()
-		err := c.from(func(from *bbolt.Tx) (err error) {
+		err := c.from(func(from *layered.Tx) (err error) {
 			more, err = c.step(ctx, func(to *bbolt.Tx) (bool, error) { return c.copyTrees(to, from) })
 			return err
 		})
@@ -271,10 +300,10 @@ func (c *copier) commit(to *bbolt.Tx) error {
 }
 
 // copyTrees copies from c.key on, until the step is full.
-func (c *copier) copyTrees(to, from *bbolt.Tx) (more bool, err error) {
+func (c *copier) copyTrees(to *bbolt.Tx, from *layered.Tx) (more bool, err error) {
 	for ; c.tree < len(c.trees); c.tree++ {
 		p := c.trees[c.tree]
-		if c.key, err = c.copyTree(p.find(to), p.find(from)); c.key != nil || err != nil {
+		if c.key, err = c.copyTree(p.inCopy(to), p.find(from)); c.key != nil || err != nil {
 			return true, err
 		}
 	}
@@ -283,7 +312,7 @@ func (c *copier) copyTrees(to, from *bbolt.Tx) (more bool, err error) {
 }
 
 // copyTree makes a bucket equal to another, from c.key on. If the step is full, it returns the next key.
-func (c *copier) copyTree(to, from *bbolt.Bucket) (next []byte, err error) {
+func (c *copier) copyTree(to *bbolt.Bucket, from tree) (next []byte, err error) {
 	if to.Sequence() != from.Sequence() {
 		c.changed = true
 		if err := to.SetSequence(from.Sequence()); err != nil {
@@ -291,7 +320,7 @@ func (c *copier) copyTree(to, from *bbolt.Bucket) (next []byte, err error) {
 		}
 	}
 	to.FillPercent = appendFill
-	source, target := boltfile.Wrap(from).Cursor(), to.Cursor()
+	source, target := from.Cursor(), to.Cursor()
 	key, value := source.Seek(c.key)
 	old, was := target.Seek(c.key)
 	for key != nil || old != nil {
@@ -325,7 +354,7 @@ func (c *copier) copyTree(to, from *bbolt.Bucket) (next []byte, err error) {
 const keyCostBytes = 32
 
 // add adds a key or replaces its value. The key of a body has no value, but a bucket.
-func (c *copier) add(to, from *bbolt.Bucket, key, value []byte) error {
+func (c *copier) add(to *bbolt.Bucket, from tree, key, value []byte) error {
 	if value != nil {
 		c.count(len(key) + len(value))
 		return to.Put(key, value)
@@ -334,7 +363,7 @@ func (c *copier) add(to, from *bbolt.Bucket, key, value []byte) error {
 	if err != nil {
 		return err
 	}
-	return boltfile.Wrap(from).Bucket(key).ForEach(func(k, v []byte) error {
+	return from.Bucket(key).ForEach(func(k, v []byte) error {
 		c.count(len(k) + len(v))
 		return body.Put(k, v)
 	})
@@ -356,23 +385,25 @@ func (c *copier) count(bytes int) {
 }
 
 // copyKeys makes the given keys match the store, until the step is full. It returns the rest.
-func (c *copier) copyKeys(to, from *bbolt.Tx, keys []changes.Key) (rest []changes.Key, err error) {
+func (c *copier) copyKeys(to *bbolt.Tx, from *layered.Tx, keys []changes.Key) (rest []changes.Key, err error) {
 	for i, k := range keys {
 		if c.stepLeftBytes <= 0 {
 			return keys[i:], nil
 		}
 		c.stepLeftBytes -= keyCostBytes
 		p := c.trees[slices.IndexFunc(c.trees, func(p bucketPath) bool { return string(p.last()) == k.Tree })]
-		if err := c.copyKey(p.find(to), p.find(from), []byte(k.Key)); err != nil {
+		if err := c.copyKey(p.inCopy(to), p.find(from), []byte(k.Key)); err != nil {
 			return nil, err
 		}
 	}
 	return nil, nil
 }
 
-func (c *copier) copyKey(to, from *bbolt.Bucket, key []byte) error {
-	value, is := find(from, key)
-	old, was := find(to, key)
+func (c *copier) copyKey(to *bbolt.Bucket, from tree, key []byte) error {
+	k, value := from.Cursor().Seek(key)
+	is := bytes.Equal(k, key)
+	k, old := boltfile.Wrap(to).Cursor().Seek(key)
+	was := bytes.Equal(k, key)
 	switch {
 	case is && was && (value == nil || bytes.Equal(value, old)): // a body has no value, and never changes
 		return nil
@@ -384,8 +415,11 @@ func (c *copier) copyKey(to, from *bbolt.Bucket, key []byte) error {
 	return nil
 }
 
-// find returns the value of a key, which is nil for a bucket, and reports whether b has the key.
-func find(b *bbolt.Bucket, key []byte) (value []byte, ok bool) {
-	k, value := boltfile.Wrap(b).Cursor().Seek(key)
-	return value, bytes.Equal(k, key)
+// inCopy is find for the file that a copier writes, which has no redo log.
+func (p bucketPath) inCopy(tx *bbolt.Tx) *bbolt.Bucket {
+	b := tx.Bucket(p[0])
+	for _, name := range p[1:] {
+		b = b.Bucket(name)
+	}
+	return b
 }

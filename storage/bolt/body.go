@@ -9,9 +9,8 @@ import (
 	"io"
 	"slices"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 const (
@@ -146,7 +145,7 @@ func (b largeBody) each(buf *[pieceBytes]byte, fn func(piece []byte) error) erro
 }
 
 func (b largeBody) read(n int, buf *[pieceBytes]byte) (piece []byte, err error) {
-	err = b.store.view(func(tx *bbolt.Tx) error {
+	err = b.store.view(func(tx *layered.Tx) error {
 		log := treeOf(tx, logBucket)
 		body := log.Bucket(bodyKey(b.key))
 		if !body.Exists() && log.Get(b.key) != nil {

@@ -5,14 +5,13 @@ import (
 	"fmt"
 	"time"
 
-	"go.etcd.io/bbolt"
-
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/internal/challenge"
 )
 
 // saveChallenges writes the last commit of an orderly stop. It contains the commit's own
 // number, which marks the file as closed in order until something else is committed.
-func (s *Store) saveChallenges(tx *bbolt.Tx, live []challenge.Saved) error {
+func (s *Store) saveChallenges(tx *layered.Tx, live []challenge.Saved) error {
 	head := tx.Bucket(headBucket)
 	s.age.Now()
 	if err := head.Put(clockKey, s.age.Save()); err != nil {
@@ -24,7 +23,7 @@ func (s *Store) saveChallenges(tx *bbolt.Tx, live []challenge.Saved) error {
 	if len(live) == 0 {
 		return nil
 	}
-	b, err := tx.CreateBucketIfNotExists(challengeBucket)
+	b, err := tx.Top().CreateBucketIfNotExists(challengeBucket)
 	if err != nil {
 		return err
 	}
@@ -40,7 +39,7 @@ func (s *Store) saveChallenges(tx *bbolt.Tx, live []challenge.Saved) error {
 // restoreChallenges makes the saved challenges live and erases them in the same commit, so
 // that they cannot be restored again after a crash. If it is not known how much time has
 // passed since they were saved, they may have expired, and are only erased.
-func (s *Store) restoreChallenges(tx *bbolt.Tx, known bool) error {
+func (s *Store) restoreChallenges(tx *layered.Tx, known bool) error {
 	b := tx.Bucket(challengeBucket)
 	downtime, err := s.downtime(tx)
 	if err != nil {
@@ -60,9 +59,9 @@ func (s *Store) restoreChallenges(tx *bbolt.Tx, known bool) error {
 		return err
 	}
 	if known {
-		tx.OnCommit(func() { s.challenges.Restore(saved) })
+		tx.OnDurable(func() { s.challenges.Restore(saved) })
 	}
-	return tx.DeleteBucket(challengeBucket)
+	return tx.Top().DeleteBucket(challengeBucket)
 }
 
 // decodeChallenge returns the TTL and the text of a saved challenge. Versions before 8 wrote keys of four bytes, and no
@@ -86,7 +85,7 @@ func (c *checker) challenges(k kind) error {
 }
 
 // downtime returns how much the store has aged since it was closed.
-func (s *Store) downtime(tx *bbolt.Tx) (time.Duration, error) {
+func (s *Store) downtime(tx *layered.Tx) (time.Duration, error) {
 	saved := tx.Bucket(headBucket).Get(clockKey)
 	if len(saved) < 8 {
 		return 0, fmt.Errorf("challenges without a clock record: %w", errDamaged)

@@ -9,10 +9,9 @@ import (
 	"io"
 	"strings"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/internal/ids"
 )
 
@@ -41,6 +40,7 @@ func (s *Store) Check(ctx context.Context, progress func(read int64)) (read stor
 func (s *Store) CheckAll(ctx context.Context, progress func(read int64)) (Checked, error) {
 	c := &checker{store: s, ctx: ctx, progress: progress, records: map[string]int64{}}
 	s.damages.beginCheck()
+	s.checkRedo(ctx)
 	if err := c.all(); err != nil {
 		return Checked{Held: c.read}, fmt.Errorf("checking the store: %w", err)
 	}
@@ -94,7 +94,7 @@ func (c *checker) all() error {
 }
 
 // each calls check for each record of a log, in transactions of their own. What check returns is called after that.
-func (c *checker) each(log func(*bbolt.Tx) recordLog, check func(l *recordLog, key []byte, r record) (after func() error)) error {
+func (c *checker) each(log func(*layered.Tx) recordLog, check func(l *recordLog, key []byte, r record) (after func() error)) error {
 	for key := []byte{0}; key != nil; {
 		if err := c.ctx.Err(); err != nil {
 			return context.Cause(c.ctx)
@@ -102,7 +102,7 @@ func (c *checker) each(log func(*bbolt.Tx) recordLog, check func(l *recordLog, k
 		var after func() error
 		last := key
 		key = nil // it stays nil if a page that leads to all records is damaged
-		err := c.store.view(func(tx *bbolt.Tx) error {
+		err := c.store.view(func(tx *layered.Tx) error {
 			l := log(tx)
 			next, r, ok, err := l.next(l.all(), last)
 			key = bytes.Clone(next)
@@ -130,7 +130,7 @@ func (c *checker) each(log func(*bbolt.Tx) recordLog, check func(l *recordLog, k
 
 // mail checks the envelopes.
 func (c *checker) mail(k kind) error {
-	log := func(tx *bbolt.Tx) recordLog { return c.store.mailLog(tx, 0) }
+	log := func(tx *layered.Tx) recordLog { return c.store.mailLog(tx, 0) }
 	return c.each(log, func(l *recordLog, key []byte, r record) func() error {
 		owners, err := l.ownersWithCopy(key, r)
 		o := noteOwner
@@ -166,7 +166,7 @@ func (l *recordLog) ownersWithCopy(key []byte, r record) (owners []owner, err er
 
 // deliveries checks the webhook deliveries.
 func (c *checker) deliveries(k kind) error {
-	log := func(tx *bbolt.Tx) recordLog { return c.store.hookLog(tx, 0) }
+	log := func(tx *layered.Tx) recordLog { return c.store.hookLog(tx, 0) }
 	return c.each(log, func(l *recordLog, key []byte, r record) func() error {
 		id := ids.Delivery(key).String()
 		c.records[k.name]++
@@ -185,7 +185,7 @@ func (c *checker) index(mailboxes kind) error {
 			return context.Cause(c.ctx)
 		}
 		var next []byte
-		err := c.store.view(func(tx *bbolt.Tx) (err error) {
+		err := c.store.view(func(tx *layered.Tx) (err error) {
 			l := c.store.mailLog(tx, 0)
 			if next, err = l.checkMailbox(from); errors.Is(err, guard.ErrPage) {
 				next = c.store.keyBehind(l.owners, from)
@@ -204,7 +204,7 @@ func (c *checker) index(mailboxes kind) error {
 	if !whole {
 		return nil
 	}
-	return c.store.view(func(tx *bbolt.Tx) error {
+	return c.store.view(func(tx *layered.Tx) error {
 		l := c.store.mailLog(tx, 0)
 		err := l.loadState(tx)
 		k := l.owners.Cursor()
@@ -258,12 +258,12 @@ func (l *recordLog) checkMailbox(from []byte) (next []byte, err error) {
 
 // others checks that each note has its envelope, and the totals of the deliveries.
 func (c *checker) others() error {
-	for name, check := range map[string]func(*bbolt.Tx) error{
-		"the notes of delivery policies": func(tx *bbolt.Tx) error {
+	for name, check := range map[string]func(*layered.Tx) error{
+		"the notes of delivery policies": func(tx *layered.Tx) error {
 			l := c.store.mailLog(tx, 0)
 			return l.recountNotes()
 		},
-		"the totals of the webhook deliveries": func(tx *bbolt.Tx) error {
+		"the totals of the webhook deliveries": func(tx *layered.Tx) error {
 			l := c.store.hookLog(tx, 0)
 			err := l.loadState(tx)
 			if err != nil {
@@ -315,7 +315,7 @@ func (c *checker) entries(k kind) error {
 			return context.Cause(c.ctx)
 		}
 		var next []byte
-		err := c.store.view(func(tx *bbolt.Tx) error {
+		err := c.store.view(func(tx *layered.Tx) error {
 			if t, ok := k.open(tx); ok {
 				next = c.someEntries(k, t, from)
 			}

@@ -9,10 +9,9 @@ import (
 	"log/slog"
 	"time"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/internal/age"
 	"github.com/holdmail/holdmail/storage/internal/ids"
 	"github.com/holdmail/holdmail/storage/table"
@@ -30,7 +29,7 @@ func IsEmpty(path string) (bool, error) {
 }
 
 func isEmpty(path string) (empty bool, err error) {
-	err = viewClosed(path, lockTimeout, func(tx *bbolt.Tx) error {
+	err = viewClosed(path, lockTimeout, func(tx *layered.Tx) error {
 		version, err := checkSchema(tx)
 		if err != nil {
 			return err
@@ -48,15 +47,15 @@ func isEmpty(path string) (empty bool, err error) {
 	return empty, err
 }
 
-// hasRecords reports whether the store has mail or deliveries.
-func hasRecords(tx *bbolt.Tx) (bool, error) {
+// hasRecords reports whether the store has mail or deliveries, or may have some that its totals do not count.
+func hasRecords(tx *layered.Tx) (bool, error) {
 	mail, errMail := readState(tx, totalsKey)
 	deliveries, errDeliveries := readState(tx, hookTotalsKey)
-	return mail.totals.Messages > 0 || deliveries.totals.Messages > 0, errors.Join(checkHead(tx), errMail, errDeliveries)
+	return mail.totals.Messages > 0 || deliveries.totals.Messages > 0 || checkNothingLost(tx) != nil, errors.Join(checkHead(tx), errMail, errDeliveries)
 }
 
 // hasPolicies reports whether the store has a policy that is not cleared. A damaged one counts.
-func hasPolicies(tx *bbolt.Tx, version int) bool {
+func hasPolicies(tx *layered.Tx, version int) bool {
 	if !kindOf(policyBucket).isIn(version) {
 		return false
 	}
@@ -70,7 +69,7 @@ func hasPolicies(tx *bbolt.Tx, version int) bool {
 }
 
 // hasOpenPayload reports whether the store has a row of a kind that people count.
-func hasOpenPayload(tx *bbolt.Tx, version int) bool {
+func hasOpenPayload(tx *layered.Tx, version int) bool {
 	if !kindOf(rowBucket).isIn(version) {
 		return false
 	}
@@ -89,7 +88,7 @@ const maxWaitingKeys = 100_000
 // ReadWaiting lists up to limit envelopes and limit deliveries of the store at path, and looks for a row. It changes
 // nothing, and does not wait for a relay that has the store open. The error is fs.ErrNotExist if there is no store.
 func ReadWaiting(path string, clock storage.Clock, limit int, row string) (w storage.Waiting, err error) {
-	err = viewClosed(path, time.Nanosecond, func(tx *bbolt.Tx) error {
+	err = viewClosed(path, time.Nanosecond, func(tx *layered.Tx) error {
 		version, err := checkSchema(tx)
 		if err != nil {
 			return err
@@ -113,7 +112,7 @@ func ReadWaiting(path string, clock storage.Clock, limit int, row string) (w sto
 }
 
 // addWaiting adds the unexpired records of a log to w, newest first. It leaves out damaged ones.
-func addWaiting(w *storage.Waiting, tx *bbolt.Tx, l layout, now time.Duration, limit int) error {
+func addWaiting(w *storage.Waiting, tx *layered.Tx, l layout, now time.Duration, limit int) error {
 	state, err := readState(tx, l.stateKey)
 	if err != nil || state.totals.Messages == 0 {
 		return err
@@ -177,13 +176,13 @@ type position struct {
 }
 
 func positionOf(path string) (p position, err error) {
-	err = viewClosed(path, lockTimeout, func(tx *bbolt.Tx) error {
-		head, log := boltfile.TreeOf(tx, headBucket), boltfile.TreeOf(tx, logBucket)
+	err = viewClosed(path, lockTimeout, func(tx *layered.Tx) error {
+		head, log := tx.Top().Bucket(headBucket), tx.Top().Bucket(logBucket)
 		if !head.Exists() || !log.Exists() {
 			return errNoBucket
 		}
 		clock := head.Get(clockKey)
-		p = position{bytes.Clone(head.Get(secretKey)), bytes.Clone(clock[:min(len(clock), 8)]), tx.Bucket(logBucket).Sequence()}
+		p = position{bytes.Clone(head.Get(secretKey)), bytes.Clone(clock[:min(len(clock), 8)]), log.Sequence()}
 		return nil
 	})
 	return p, judge(context.Background(), path, boltfile.Copy, err)

@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
 
@@ -57,11 +58,11 @@ func (w *writer) runnable(tasks []*task) []*task {
 // fails, the others are committed without it. If the free space is not enough for all
 // tasks, it passes them to noSpace.
 func (w *writer) commitTogether(tasks []*task, noSpace func([]*task)) {
-	if broken := w.broken.Load(); broken != nil { // an earlier task of the batch has broken the store
-		w.fail(tasks, broken.err)
-		return
-	}
-	for grown := false; len(tasks) > 0; {
+	for grown, leftRedo := false, false; len(tasks) > 0; {
+		if broken := w.broken.Load(); broken != nil { // an earlier commit for the batch has broken the store
+			w.fail(tasks, broken.err)
+			return
+		}
 		results := make([]error, len(tasks))
 		failed, err := w.tryCommit(tasks, results)
 		switch {
@@ -85,6 +86,9 @@ func (w *writer) commitTogether(tasks []*task, noSpace func([]*task)) {
 			if w.space.Grow(diskspace.MaxGrowth) != nil {
 				w.space.SetFragmented()
 			}
+		case isNoSpace(err) && w.store.redo != nil && !leftRedo:
+			leftRedo = true
+			_ = w.leaveRedo() // the next try meets the reason
 		case isNoSpace(err):
 			noSpace(tasks)
 			return
@@ -124,23 +128,32 @@ func (w *writer) commitAfterExpiry(t *task) {
 			break
 		}
 		removed := 0
-		expire := &task{ctx: context.Background(), outcome: make(chan error, 1), work: func(t *txn) (err error) {
+		err := w.commitOwn(0, func(t *txn) (err error) {
 			removed, err = t.expire(maxAcknowledged)
 			return err
-		}}
-		w.commitTogether([]*task{expire}, w.failNoSpace)
-		if <-expire.outcome != nil || removed == 0 {
+		})
+		if err != nil || removed == 0 {
 			break
 		}
 	}
 	w.commitTogether([]*task{t}, w.failNoSpace)
 }
 
+// commitOwn commits a task of the leader itself, which needs the given number of pages.
+func (w *writer) commitOwn(pages int64, work func(*txn) error) error {
+	t := &task{ctx: context.Background(), outcome: make(chan error, 1), pages: pages, work: work}
+	w.commitTogether([]*task{t}, w.failNoSpace)
+	return <-t.outcome
+}
+
 // countFreedPages makes bbolt count the pages that the last commit freed, which it does
 // when the next write transaction begins.
 func (w *writer) countFreedPages() {
+	if w.checkpoint() != nil {
+		return
+	}
 	if tx, err := w.store.db.Begin(true); err == nil {
-		w.rollback(tx)
+		w.warn(tx.Rollback())
 		w.warn(w.space.Measure(w.store.db))
 	}
 }
@@ -158,7 +171,7 @@ func (w *writer) fail(tasks []*task, err error) {
 	}
 }
 
-// tryCommit runs tasks in one transaction and commits it. If a task is refused, its error is in
+// tryCommit runs tasks in one transaction, and logs or commits it. If a task is refused, its error is in
 // results and the other tasks are committed. After any other error the transaction is rolled
 // back; failed is then the index of the task that caused it, or -1.
 //
@@ -168,11 +181,16 @@ func (w *writer) tryCommit(tasks []*task, results []error) (failed int, err erro
 	failed = -1
 	defer guard.Recover(&err)
 	w.store.first.Touch()
-	tx, err := w.store.db.Begin(true)
+	tx, err := layered.Begin(w.store.db, w.store.overlay.Load())
 	if err != nil {
 		return failed, err
 	}
 	defer w.rollback(tx)
+	if !w.mayLog(tasks) {
+		if err := w.store.toFile(tx); err != nil {
+			return failed, err
+		}
+	}
 	t, err := newTxn(tx, w.store)
 	if err != nil {
 		return failed, err
@@ -187,7 +205,7 @@ func (w *writer) tryCommit(tasks []*task, results []error) (failed int, err erro
 			return i, results[i]
 		}
 	}
-	if !t.changed() { // a batch of refusals costs no sync
+	if !tx.Changed() { // a batch of refusals costs no sync
 		t.keepCounted()
 		return failed, nil
 	}
@@ -195,11 +213,35 @@ func (w *writer) tryCommit(tasks []*task, results []error) (failed int, err erro
 		return failed, err
 	}
 	began := time.Now()
-	if err := w.sync(tx, pages); err != nil {
+	if err := w.save(t, pages); err != nil {
 		return failed, err
 	}
 	w.expectCallers(tasks, time.Since(began))
+	w.wantsRedo = isSmall(tasks) && !t.forced
 	return failed, nil
+}
+
+// save makes the changes of t durable: by a record if it can, and else by a commit. Its deposits need the given number
+// of pages.
+func (w *writer) save(t *txn, needed int64) error {
+	s, tx := w.store, t.tx
+	tx.OnDurable(func() { s.unsynced.Store(nil) })
+	if logged, err := w.tryRecord(tx); logged || err != nil {
+		return err
+	}
+	if tx.Collects() {
+		if err := s.toFile(tx); err != nil {
+			return err
+		}
+	}
+	if err := s.markRedo(tx); err != nil {
+		return err
+	}
+	if needed > 0 {
+		needed += tx.MaxPages()
+	}
+	s.unsynced.Store(&t.added)
+	return w.sync(tx, needed)
 }
 
 // isRefusal reports whether err means that a task was refused, and has changed nothing.
@@ -215,7 +257,7 @@ func withRollback(err error) error { return errors.New(err.Error()) }
 // sync reserves disk space for the deposits in tx, which need the given number of pages, and commits
 // tx. Once it returns nil, everything in tx is durable. A transaction without deposits may
 // use all free space of the file.
-func (w *writer) sync(tx *bbolt.Tx, needed int64) error {
+func (w *writer) sync(tx *layered.Tx, needed int64) error {
 	defer w.space.Watch.Begin(needed * pageBytes)()
 	if err := w.repairFreeListHead(); err != nil {
 		return err
@@ -228,7 +270,7 @@ func (w *writer) sync(tx *bbolt.Tx, needed int64) error {
 		if maxSize, err = w.space.Reserve(needed + commitPages); err != nil {
 			return err
 		}
-		if err := w.space.WriteAhead(tx); guard.IsDiskFull(err) {
+		if err := w.space.WriteAhead(tx.Size()); guard.IsDiskFull(err) {
 			return fmt.Errorf("writing: %w: %w", storage.ErrDiskFull, err)
 		} else if err != nil {
 			return err
@@ -245,6 +287,7 @@ func (w *writer) sync(tx *bbolt.Tx, needed int64) error {
 		return err
 	}
 	w.committed = id
+	w.stuck.Store(false)
 	w.synced = time.Now()
 	w.warn(w.space.Measure(db))
 	w.freeList = pages.Head{}
@@ -254,7 +297,7 @@ func (w *writer) sync(tx *bbolt.Tx, needed int64) error {
 // isVisible reports whether readers see the transaction. After a failed sync they may:
 // some file systems notice only then that they are full.
 func isVisible(db *bbolt.DB, id int) (visible bool) {
-	err := db.View(func(tx *bbolt.Tx) error {
+	err := layered.View(db, nil, func(tx *layered.Tx) error {
 		visible = tx.ID() >= id
 		return nil
 	})
@@ -262,7 +305,7 @@ func isVisible(db *bbolt.DB, id int) (visible bool) {
 }
 
 // rollback ends tx unless it was committed.
-func (w *writer) rollback(tx *bbolt.Tx) {
+func (w *writer) rollback(tx *layered.Tx) {
 	w.store.noteChanges.rollback()
 	if err := tx.Rollback(); err != nil && !errors.Is(err, berrors.ErrTxClosed) {
 		w.warn(err)

@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/internal/changes"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
@@ -51,6 +52,12 @@ func (s *Store) compact(ctx context.Context) (done Compacted, err error) {
 	}
 	defer end()
 	start := time.Now()
+	// The numbers of commits begin anew in the new file, so neither the log nor the overlay may outlast the old one.
+	s.writer.compacting.Store(true)
+	defer s.writer.compacting.Store(false)
+	if err := s.betweenCommits(ctx, s.writer.leaveRedo); err != nil {
+		return done, err
+	}
 	old, path, err := s.openReplaceable()
 	if err != nil {
 		return done, err
@@ -216,7 +223,7 @@ func (c *compaction) allocate() (err error) {
 // copyChanges copies keys in steps.
 func (c *compaction) copyChanges(ctx context.Context, keys []changes.Key) error {
 	for len(keys) > 0 {
-		err := c.from(func(from *bbolt.Tx) error {
+		err := c.from(func(from *layered.Tx) error {
 			_, err := c.step(ctx, func(to *bbolt.Tx) (more bool, err error) {
 				keys, err = c.copyKeys(to, from, keys)
 				return false, err
@@ -256,7 +263,7 @@ func (c *compaction) copyLast(keys []changes.Key) error {
 	}
 	defer to.Rollback() // fails after the commit
 	c.stepLeftBytes = lastBytes
-	err = boltfile.View(c.store.db, func(from *bbolt.Tx) error {
+	err = c.store.viewNow(func(from *layered.Tx) error {
 		if isCopying(from) {
 			return errCopying
 		}
@@ -276,9 +283,9 @@ func (c *compaction) copyLast(keys []changes.Key) error {
 }
 
 // copySmall copies the untracked buckets, and the sequence number of each bucket.
-func (c *compaction) copySmall(to, from *bbolt.Tx) error {
+func (c *compaction) copySmall(to *bbolt.Tx, from *layered.Tx) error {
 	for _, p := range c.trees {
-		if err := p.find(to).SetSequence(p.find(from).Sequence()); err != nil {
+		if err := p.inCopy(to).SetSequence(p.find(from).Sequence()); err != nil {
 			return err
 		}
 	}
@@ -286,7 +293,7 @@ func (c *compaction) copySmall(to, from *bbolt.Tx) error {
 		if !k.untracked {
 			continue
 		}
-		more, err := c.copyTree(k.path.find(to), k.path.find(from))
+		more, err := c.copyTree(k.path.inCopy(to), k.path.find(from))
 		if err != nil {
 			return err
 		}

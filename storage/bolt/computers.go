@@ -5,9 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 // computers are the totals of the deliveries for each home computer. They are in headBucket, which every commit
@@ -26,7 +25,7 @@ type computerTotals struct {
 	storage.Totals
 }
 
-func readComputers(tx *bbolt.Tx) (*computers, error) {
+func readComputers(tx *layered.Tx) (*computers, error) {
 	b := tx.Bucket(headBucket).Get(computersKey)
 	c := &computers{}
 	if len(b) == 0 {
@@ -46,7 +45,7 @@ func readComputers(tx *bbolt.Tx) (*computers, error) {
 	return c, nil
 }
 
-func (c *computers) write(tx *bbolt.Tx) error {
+func (c *computers) write(tx *layered.Tx) error {
 	b := bytes.Clone(c.first[:])
 	for _, t := range c.held {
 		b = append(append(b, t.computer[:]...), encodeTotals(t.Totals)...)
@@ -55,7 +54,7 @@ func (c *computers) write(tx *bbolt.Tx) error {
 }
 
 // firstComputer reads computers.first without decoding the totals.
-func firstComputer(tx *bbolt.Tx) (c storage.Computer) {
+func firstComputer(tx *layered.Tx) (c storage.Computer) {
 	copy(c[:], tx.Bucket(headBucket).Get(computersKey))
 	return c
 }

@@ -57,7 +57,7 @@ func (s *Store) damaged(name string, err error) { s.damages.add(s.opts.Log, name
 // greater than key, so a loop over damaged pages ends.
 func (s *Store) keyBehind(t tree, key []byte) []byte {
 	space := s.writer.space
-	behind := pages.Open(space.File(), space.Size()).Behind(pages.At(pages.ID(t.Root())), key)
+	behind := pages.Open(space.File(), space.Size()).Behind(pages.At(t.Root()), key)
 	if bytes.Compare(behind, key) <= 0 {
 		return nil
 	}
@@ -98,9 +98,13 @@ func (l *recordLog) checkBodyBucket(key []byte, r record) (err error) {
 	return errors.Join(err, check.err())
 }
 
-// commitDespiteDamage commits each task by itself, after bbolt could not read a page that their common
+// commitDespiteDamage commits the overlay, and then each task by itself, after bbolt could not read a page that their common
 // commit needed. Nothing was written. Only the tasks that need the page themselves fail.
 func (w *writer) commitDespiteDamage(tasks []*task) {
+	if err := w.leaveRedo(); err != nil && !isNoSpace(err) {
+		w.fail(tasks, err)
+		return
+	}
 	for _, t := range tasks {
 		results := make([]error, 1)
 		_, err := w.tryDespiteDamage(t, results)

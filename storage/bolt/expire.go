@@ -9,10 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 // Most records have the same TTL and therefore expire in the order of the log, so that order
@@ -136,7 +135,7 @@ func (l *recordLog) expire(enough int) (removed int, err error) {
 			return removed, err
 		}
 		copies, err := l.remove(key, r, nil)
-		if copies == 0 && err == nil { // a damaged record without copies would stay the first
+		if copies == 0 && (err == nil || errors.Is(err, errNoBody)) { // a damaged record without copies would stay the first
 			copies = 1
 			err = l.removeRecord(key, r)
 		}
@@ -300,9 +299,9 @@ func (t *txn) putExpiredCopies(all []storage.ExpiredCopy) error {
 }
 
 // removeExpired removes the expired records of one log, which open returns for a reader, and in for the writer.
-func (s *Store) removeExpired(ctx context.Context, open func(*bbolt.Tx, time.Duration) recordLog, in func(*txn) *recordLog) error {
+func (s *Store) removeExpired(ctx context.Context, open func(*layered.Tx, time.Duration) recordLog, in func(*txn) *recordLog) error {
 	var found bool
-	err := s.view(func(tx *bbolt.Tx) (err error) {
+	err := s.view(func(tx *layered.Tx) (err error) {
 		l := open(tx, s.age.Age())
 		if err = l.loadState(tx); err == nil {
 			_, _, found, err = l.firstExpired()

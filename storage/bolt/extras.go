@@ -4,8 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
 )
 
@@ -70,7 +68,7 @@ func (t *extraTotals) set(part share, held storage.Totals) {
 	}
 }
 
-func (t *extraTotals) save(b *bbolt.Bucket) error {
+func (t *extraTotals) save(b tree) error {
 	for part, held := range *t {
 		if err := part.save(b, held); err != nil {
 			return err
@@ -79,7 +77,7 @@ func (t *extraTotals) save(b *bbolt.Bucket) error {
 	return nil
 }
 
-func (t *extraTotals) load(b *bbolt.Bucket) error {
+func (t *extraTotals) load(b tree) error {
 	c := b.Cursor()
 	for k, v := c.Seek(isExtra.key()); k != nil; k, v = c.Next() {
 		if err := checkShareKey(k, v); err != nil {

@@ -5,9 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 // Figures returns the totals and the number of mailboxes, and finds the oldest message and the free space.
@@ -35,7 +34,7 @@ func (s *Store) Figures(ctx context.Context) (f storage.Figures, err error) {
 
 // oldestMail returns when the first message of the log arrived. It skips damaged records.
 func (s *Store) oldestMail() (received time.Time, err error) {
-	err = s.view(func(tx *bbolt.Tx) error {
+	err = s.view(func(tx *layered.Tx) error {
 		l := s.mailLog(tx, 0)
 		for key := sequenceKey(0); ; {
 			var r record
@@ -63,7 +62,7 @@ func (m *Mailbox) Ready(context.Context) error {
 	if err := m.store.writer.ready(); err != nil {
 		return err
 	}
-	return m.store.view(func(tx *bbolt.Tx) error {
+	return m.store.view(func(tx *layered.Tx) error {
 		l := m.store.mailLog(tx, m.store.age.Age())
 		if err := l.loadState(tx); err != nil {
 			return err
@@ -94,7 +93,7 @@ func hasSpace(t, max storage.Totals) bool {
 
 // Usage returns how much mail the store holds, and how much of it counts towards each share.
 func (m *Mailbox) Usage(context.Context) (u storage.Usage, err error) {
-	err = m.store.view(func(tx *bbolt.Tx) error {
+	err = m.store.view(func(tx *layered.Tx) error {
 		l := m.store.mailLog(tx, 0)
 		if err := l.loadState(tx); err != nil {
 			return err
@@ -114,7 +113,7 @@ func (m *Mailbox) Usage(context.Context) (u storage.Usage, err error) {
 
 // Totals returns the stored totals of all messages.
 func (s *Store) Totals(context.Context) (t storage.Totals, err error) {
-	err = s.view(func(tx *bbolt.Tx) error {
+	err = s.view(func(tx *layered.Tx) error {
 		l := s.mailLog(tx, 0)
 		err := l.loadState(tx)
 		t = l.totals

@@ -1,7 +1,6 @@
 package bolt
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -90,14 +89,10 @@ func openWithMap(locked *os.File, path string) (*bbolt.DB, *os.File, error) {
 // writeFreeList commits the list of free pages. Without it bbolt would scan the file when it opens it, and a damaged page
 // would end the process.
 func (w *writer) writeFreeList() error {
-	list := &task{ctx: context.Background(), outcome: make(chan error, 1), work: func(t *txn) error {
-		return t.tx.Bucket(headBucket).Put(clockKey, w.store.age.Save())
-	}}
 	db := w.store.db
 	db.NoFreelistSync = false
 	defer func() { db.NoFreelistSync = true }()
-	w.commitTogether([]*task{list}, w.failNoSpace)
-	if err := <-list.outcome; err != nil {
+	if err := w.commitOwn(0, w.store.commitAnyway); err != nil {
 		return err
 	}
 	return w.setCommitted(db) // it remembers the head of the list

@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 // The head has one checksum for all its values. A wrong secret would change all ids, and a wrong clock could make all
@@ -44,20 +44,23 @@ func (h *headSum) err() error {
 }
 
 // checkHead returns an error if the head does not match its checksum.
-func checkHead(tx *bbolt.Tx) error {
+func checkHead(tx *layered.Tx) error {
 	var h headSum
 	return cmp.Or(treeOf(tx, headBucket).ForEach(h.add), h.err())
 }
 
+// checkUsable is checkHead, and also returns the error of checkNothingLost.
+func checkUsable(tx *layered.Tx) error { return cmp.Or(checkHead(tx), checkNothingLost(tx)) }
+
 // sumHead writes the checksum of the head. It follows each change of a head that was whole.
-func sumHead(tx *bbolt.Tx) error {
+func sumHead(tx *layered.Tx) error {
 	var h headSum
 	head := treeOf(tx, headBucket)
 	return cmp.Or(head.ForEach(h.add), head.Put(headSumKey, h.encode()))
 }
 
 // changeHead calls change, and writes the checksum of the head. A damaged head keeps its wrong checksum.
-func changeHead(tx *bbolt.Tx, change func(*bbolt.Tx) error) error {
+func changeHead(tx *layered.Tx, change func(*layered.Tx) error) error {
 	whole := checkHead(tx) == nil
 	if err := change(tx); err != nil || !whole {
 		return err
@@ -65,14 +68,14 @@ func changeHead(tx *bbolt.Tx, change func(*bbolt.Tx) error) error {
 	return sumHead(tx)
 }
 
-// updateHead is changeHead in a commit of its own.
-func updateHead(db *bbolt.DB, change func(*bbolt.Tx) error) error {
-	return boltfile.Update(db, func(tx *bbolt.Tx) error { return changeHead(tx, change) })
+// updateHead is changeHead in a commit of its own, for a file without a redo log.
+func updateHead(db *bbolt.DB, change func(*layered.Tx) error) error {
+	return layered.Update(db, func(tx *layered.Tx) error { return changeHead(tx, change) })
 }
 
 // head records a damaged head as a finding, and returns only other errors.
 func (c *checker) head(k kind) error {
-	err := c.store.view(checkHead)
+	err := c.store.view(checkUsable)
 	if errors.Is(err, errDamaged) {
 		c.store.damaged("the "+k.name, err)
 		return nil
@@ -95,7 +98,7 @@ type logState struct {
 	oldTTLMillis int64
 }
 
-func readState(tx *bbolt.Tx, key []byte) (s logState, err error) {
+func readState(tx *layered.Tx, key []byte) (s logState, err error) {
 	return decodeState(tx.Bucket(headBucket).Get(key))
 }
 
@@ -113,7 +116,7 @@ func decodeState(b []byte) (s logState, err error) {
 	return s, nil
 }
 
-func (s logState) write(tx *bbolt.Tx, key []byte) error {
+func (s logState) write(tx *layered.Tx, key []byte) error {
 	b := encodeTotals(s.totals)
 	for _, v := range []uint64{uint64(s.newestMillis), s.removedUpTo, uint64(s.oldTTLMillis)} {
 		b = binary.BigEndian.AppendUint64(b, v)
@@ -123,7 +126,7 @@ func (s logState) write(tx *bbolt.Tx, key []byte) error {
 
 // upgradeState gives a log of version 1 or 2 the state that newer versions need. All its
 // records expire in order, ttl after they arrived.
-func upgradeState(tx *bbolt.Tx, key []byte, ttl time.Duration) error {
+func upgradeState(tx *layered.Tx, key []byte, ttl time.Duration) error {
 	s, err := readState(tx, key)
 	if err != nil {
 		return err

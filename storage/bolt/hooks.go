@@ -7,9 +7,8 @@ import (
 	"iter"
 	"time"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/internal/ids"
 )
 
@@ -23,7 +22,7 @@ type Hooks struct {
 func (h *Hooks) Of(c storage.Computer) *Hooks { return &Hooks{h.store, &c} }
 
 // ofOtherComputer returns a function that reports whether an encoded record belongs to another home computer, or nil.
-func (h *Hooks) ofOtherComputer(tx *bbolt.Tx) func(record []byte) bool {
+func (h *Hooks) ofOtherComputer(tx *layered.Tx) func(record []byte) bool {
 	if h.computer == nil {
 		return nil
 	}
@@ -37,7 +36,7 @@ func (h *Hooks) ofOtherComputer(tx *bbolt.Tx) func(record []byte) bool {
 }
 
 // has reports whether there is a delivery that does not belong to another home computer.
-func (h *Hooks) has(tx *bbolt.Tx, key []byte) bool {
+func (h *Hooks) has(tx *layered.Tx, key []byte) bool {
 	record, lacks := treeOf(tx, hookLogBucket).Get(key), h.ofOtherComputer(tx)
 	return record != nil && (lacks == nil || !lacks(record))
 }
@@ -131,7 +130,7 @@ func (h *Hooks) List(ctx context.Context, after string) iter.Seq2[storage.Stored
 			return
 		}
 		key, last := id[:], h.store.deliveries.Last()
-		list(ctx, h.store, yield, func(tx *bbolt.Tx) (d storage.StoredDelivery, ok bool, err error) {
+		list(ctx, h.store, yield, func(tx *layered.Tx) (d storage.StoredDelivery, ok bool, err error) {
 			l := h.store.hookLog(tx, h.store.age.Age())
 			in := l.all()
 			in.skip = h.ofOtherComputer(tx)
@@ -158,7 +157,7 @@ func (h *Hooks) List(ctx context.Context, after string) iter.Seq2[storage.Stored
 // delivery was removed, has expired, or never existed, and storage.ErrDamaged if the bytes are
 // not those that were added.
 func (h *Hooks) Sealed(_ context.Context, id string) (sealed []byte, err error) {
-	err = h.store.view(func(tx *bbolt.Tx) error {
+	err = h.store.view(func(tx *layered.Tx) error {
 		l := h.store.hookLog(tx, h.store.age.Age())
 		key, valid := ids.ParseDelivery(id)
 		r, ok, err := l.record(key[:])
@@ -182,7 +181,7 @@ func (h *Hooks) Sealed(_ context.Context, id string) (sealed []byte, err error) 
 
 // Totals returns the stored totals of the deliveries.
 func (h *Hooks) Totals(context.Context) (t storage.HookTotals, err error) {
-	err = h.store.view(func(tx *bbolt.Tx) error {
+	err = h.store.view(func(tx *layered.Tx) error {
 		l := h.store.hookLog(tx, 0)
 		err := l.loadState(tx)
 		t = hookTotals(l.totals)
@@ -198,7 +197,7 @@ func (h *Hooks) Totals(context.Context) (t storage.HookTotals, err error) {
 // says where if anything in the store contradicts them. It reads all deliveries in
 // one transaction, so it is for tests and repairs.
 func (h *Hooks) Recount(context.Context) (t storage.HookTotals, err error) {
-	err = h.store.view(func(tx *bbolt.Tx) error {
+	err = h.store.view(func(tx *layered.Tx) error {
 		sum, err := h.store.recountHooks(tx)
 		t = hookTotals(sum)
 		return err
@@ -210,7 +209,7 @@ func hookTotals(t storage.Totals) storage.HookTotals {
 	return storage.HookTotals{Deliveries: t.Messages, Bytes: t.Bytes}
 }
 
-func (s *Store) recountHooks(tx *bbolt.Tx) (storage.Totals, error) {
+func (s *Store) recountHooks(tx *layered.Tx) (storage.Totals, error) {
 	if err := treeOf(tx, registrationBucket).ForEach(checkRegistration); err != nil {
 		return storage.Totals{}, err
 	}

@@ -11,8 +11,8 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
 
@@ -30,29 +30,30 @@ func Inspect(ctx context.Context, path string) error {
 	return nil
 }
 
-// viewClosed calls fn in a read transaction of a store that no process has open. Like inspect, it refuses a file whose
+// viewClosed calls fn in a read transaction of a store that no process has open, with the changes in its redo log. Like inspect, it refuses a file whose
 // first pages are damaged, but it reads only a few pages.
-func viewClosed(path string, wait time.Duration, fn func(*bbolt.Tx) error) error {
+func viewClosed(path string, wait time.Duration, fn func(*layered.Tx) error) error {
 	size, err := fileSize(path)
 	if err != nil {
 		return err
 	}
 	o := boltOptions()
 	o.ReadOnly, o.Timeout = true, wait
+	var f *os.File
+	o.OpenFile = openInto(&f, nil)
 	db, err := openLocked(path, o)
 	if err != nil {
 		return err
 	}
 	defer db.Close()
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
 	if _, _, err := inspectTop(pages.Open(f, size)); err != nil {
 		return err
 	}
-	return boltfile.View(db, fn)
+	changes, err := readRedo(db, f)
+	if err != nil {
+		return err
+	}
+	return layered.View(db, changes, fn)
 }
 
 // inspect checks an existing file before anything can write to it: that it is a holdmail
@@ -97,6 +98,9 @@ func inspectPages(ctx context.Context, f *pages.File, size int64) error {
 	if size > trustedBytes && closedBy(head(closedKey)) == last.Commit {
 		return f.VerifyFree(last)
 	}
+	if log, err := (bucketPath{redoBucket}).read(f, last.Root); err == nil { // a bad sector in it costs only its record
+		f.SkipValue(log)
+	}
 	if err := f.Verify(ctx, last, func(err error) error { return err }); err != nil {
 		return err
 	}
@@ -137,7 +141,7 @@ func closedBy(closed []byte) uint64 {
 	return binary.BigEndian.Uint64(closed)
 }
 
-func closedInOrder(tx *bbolt.Tx) bool {
+func closedInOrder(tx *layered.Tx) bool {
 	return closedBy(tx.Bucket(headBucket).Get(closedKey)) == uint64(tx.ID())
 }
 

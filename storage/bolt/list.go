@@ -5,10 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-
-	"go.etcd.io/bbolt"
+	"slices"
 
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 // keyRange is the sorted keys of a log's records: all of them, or the keys of one owner.
@@ -68,7 +68,7 @@ func (l *recordLog) nextReadable(in keyRange, from, after []byte) (key []byte, r
 		case in.skip != nil && in.skip(v):
 			continue
 		}
-		if !bytes.Equal(in.tree.Name, l.records.Name) { // v is an entry of the index
+		if !bytes.Equal(in.tree.Name(), l.records.Name()) { // v is an entry of the index
 			r, ok, err = l.readRecord(key)
 			if in.prefix != nil {
 				e, _ := decodeEntry(v) // the message is still delivered
@@ -89,7 +89,7 @@ func (l *recordLog) readRecord(key []byte) (r record, ok bool, err error) {
 	return r, err == nil, err
 }
 
-// nextUnexpired is next for readers: it skips expired records, ends after the
+// nextUnexpired is next for readers: it skips expired records and those that are not on the disk yet, ends after the
 // sequence number last, and returns a key that stays valid. Instead of a record that cannot
 // be decoded it returns one that is damaged.
 func (l *recordLog) nextUnexpired(in keyRange, after []byte, last uint64) (key []byte, r record, ok bool, err error) {
@@ -98,6 +98,8 @@ func (l *recordLog) nextUnexpired(in keyRange, after []byte, last uint64) (key [
 		switch {
 		case key == nil || sequenceOf(key) > last:
 			return nil, record{}, false, err
+		case l.store.unsynced.Load().has(key):
+			continue
 		case errors.Is(err, errDamaged):
 			return bytes.Clone(key), record{damaged: true}, true, nil
 		case !l.expired(key, r):
@@ -106,15 +108,23 @@ func (l *recordLog) nextUnexpired(in keyRange, after []byte, last uint64) (key [
 	}
 }
 
+// keySet is the keys of the few records that one transaction adds.
+type keySet [][]byte
+
+// has reports whether a set, which may be nil, has a key.
+func (s *keySet) has(key []byte) bool {
+	return s != nil && slices.ContainsFunc(*s, func(k []byte) bool { return bytes.Equal(k, key) })
+}
+
 // list yields what next returns until ok is false. Each call of next has a
 // transaction of its own, which ends before the caller gets the value.
-func list[T any](ctx context.Context, s *Store, yield func(T, error) bool, next func(*bbolt.Tx) (v T, ok bool, err error)) {
+func list[T any](ctx context.Context, s *Store, yield func(T, error) bool, next func(*layered.Tx) (v T, ok bool, err error)) {
 	for {
 		var v T
 		var ok bool
 		err := ctx.Err()
 		if err == nil {
-			err = s.view(func(tx *bbolt.Tx) (err error) {
+			err = s.view(func(tx *layered.Tx) (err error) {
 				v, ok, err = next(tx)
 				return err
 			})

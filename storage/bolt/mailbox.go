@@ -9,9 +9,8 @@ import (
 	"iter"
 	"time"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/internal/ids"
 )
 
@@ -93,7 +92,7 @@ func (m *Mailbox) List(ctx context.Context, recipient, after string) iter.Seq2[s
 			return
 		}
 		key, last := sequenceKey(sequence), uint64(0)
-		list(ctx, m.store, yield, func(tx *bbolt.Tx) (msg storage.Message, ok bool, err error) {
+		list(ctx, m.store, yield, func(tx *layered.Tx) (msg storage.Message, ok bool, err error) {
 			l := m.store.mailLog(tx, m.store.age.Age())
 			if last == 0 {
 				last = l.records.Sequence()

@@ -11,16 +11,15 @@ import (
 	"strconv"
 	"sync"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 // A note is in a bucket of its own, with the key of its envelope. Only mail with notes therefore
 // writes to that bucket, and Notes reads only the noted envelopes. A value never changes its length, so
 // replacing a note needs no space.
 
-func notesOf(tx *bbolt.Tx) tree { return treeOf(tx, optionalBucket).Bucket(noteBucket) }
+func notesOf(tx *layered.Tx) tree { return treeOf(tx, optionalBucket).Bucket(noteBucket) }
 
 // noteRoom returns how many bytes are reserved for a new note.
 func noteRoom(note []byte) int {
@@ -142,7 +141,7 @@ func (m *Mailbox) Notes(ctx context.Context, after string) iter.Seq2[storage.Not
 			return
 		}
 		key, last := sequenceKey(sequence), uint64(0)
-		list(ctx, m.store, yield, func(tx *bbolt.Tx) (e storage.NotedEnvelope, ok bool, err error) {
+		list(ctx, m.store, yield, func(tx *layered.Tx) (e storage.NotedEnvelope, ok bool, err error) {
 			l := m.store.mailLog(tx, m.store.age.Age())
 			if last == 0 {
 				last = l.records.Sequence()
@@ -165,7 +164,7 @@ func (m *Mailbox) Notes(ctx context.Context, after string) iter.Seq2[storage.Not
 func (m *Mailbox) Noted(_ context.Context, id string) (e storage.NotedEnvelope, err error) {
 	sequence, ok := m.store.names.Sequence(noteOwner, id)
 	if ok {
-		err = m.store.view(func(tx *bbolt.Tx) error {
+		err = m.store.view(func(tx *layered.Tx) error {
 			l, key := m.store.mailLog(tx, m.store.age.Age()), sequenceKey(sequence)
 			r, found, err := l.record(key)
 			if ok = found && !l.expired(key, r); ok {
@@ -310,27 +309,27 @@ type noteChanges struct {
 	last  []noteChange // a ring
 
 	pending []noteChange // the changes of the transaction that is being written
-	txID    int          // the id of that transaction
+	version int64        // the version of that transaction
 }
 
 // add adds a change that tx has made.
-func (c *noteChanges) add(tx *bbolt.Tx, change noteChange) {
+func (c *noteChanges) add(tx *layered.Tx, change noteChange) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	id := tx.ID()
+	version := tx.Version()
 	if c.pending == nil {
-		c.txID = id
-		tx.OnCommit(func() { c.publish(id) })
+		c.version = version
+		tx.OnDurable(func() { c.publish(version) })
 	}
 	c.pending = append(c.pending, change)
 }
 
-// publish lists the pending changes if a reader of the transaction with this id sees them. Readers see a commit before
-// its last sync has ended.
-func (c *noteChanges) publish(txID int) {
+// publish lists the pending changes if a reader of the transaction with this version sees them. That is a moment before
+// OnDurable.
+func (c *noteChanges) publish(version int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if txID < c.txID {
+	if version < c.version {
 		return
 	}
 	for _, change := range c.pending {
@@ -372,8 +371,8 @@ func (c *noteChanges) since(version string) (changes []noteChange, now string, o
 // NoteChanges returns what has happened to the notes since a version that it has returned for this open store. It knows
 // the last 1024 changes, and none from before a failed write.
 func (m *Mailbox) NoteChanges(_ context.Context, version string) (storage.NoteChanges, error) {
-	err := m.store.view(func(tx *bbolt.Tx) error {
-		m.store.noteChanges.publish(tx.ID())
+	err := m.store.view(func(tx *layered.Tx) error {
+		m.store.noteChanges.publish(tx.Version())
 		return nil
 	})
 	if err != nil {

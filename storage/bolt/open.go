@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/filelock"
@@ -158,7 +159,7 @@ func initialize(path string) error {
 	}
 	secret := make([]byte, ids.SecretBytes)
 	rand.Read(secret) // never fails
-	err = db.Update(func(tx *bbolt.Tx) error {
+	err = layered.Update(db, func(tx *layered.Tx) error {
 		if err := putSchema(tx); err != nil {
 			return err
 		}

@@ -9,9 +9,8 @@ import (
 	"iter"
 	"time"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 // policyEntry is what an owner has set for a scope.
@@ -68,7 +67,7 @@ func (p policyEntry) record() storage.PolicyRecord {
 	return r
 }
 
-func policiesOf(tx *bbolt.Tx) tree { return treeOf(tx, optionalBucket).Bucket(policyBucket) }
+func policiesOf(tx *layered.Tx) tree { return treeOf(tx, optionalBucket).Bucket(policyBucket) }
 
 // policyKey returns the key of a scope. It begins with the persona, so that all owners of a persona
 // are together.
@@ -92,7 +91,7 @@ func (m *Mailbox) ReadPolicies(ctx context.Context, read storage.PolicyRead, sco
 	}
 	var use policyUse
 	var damage error
-	err := m.store.view(func(tx *bbolt.Tx) error {
+	err := m.store.view(func(tx *layered.Tx) error {
 		var entries []policyEntry
 		entries, damage = m.store.policyEntries(tx, scopes)
 		if err := checkPolicySize(entries, read.MaxBytes); err != nil {
@@ -117,7 +116,7 @@ func (m *Mailbox) ReadPolicies(ctx context.Context, read storage.PolicyRead, sco
 }
 
 // policyEntries returns the entry of each scope, also if the error says that one is damaged.
-func (s *Store) policyEntries(tx *bbolt.Tx, scopes []storage.PolicyScope) (entries []policyEntry, damage error) {
+func (s *Store) policyEntries(tx *layered.Tx, scopes []storage.PolicyScope) (entries []policyEntry, damage error) {
 	for _, scope := range scopes {
 		key := policyKey(scope)
 		p, err := s.readPolicy(key, policiesOf(tx).Get(key))
@@ -144,7 +143,7 @@ func (m *Mailbox) Personas(ctx context.Context, name string) iter.Seq2[storage.P
 	return func(yield func(storage.PolicyRecord, error) bool) {
 		persona := ownerOf(name)
 		key := persona[:]
-		list(ctx, m.store, yield, func(tx *bbolt.Tx) (storage.PolicyRecord, bool, error) {
+		list(ctx, m.store, yield, func(tx *layered.Tx) (storage.PolicyRecord, bool, error) {
 			c := policiesOf(tx).Cursor()
 			for k, v := c.Seek(key); bytes.HasPrefix(k, persona[:]); k, v = c.Next() {
 				if p, err := m.store.readPolicy(k, v); err == nil && !bytes.Equal(k, key) {
@@ -190,7 +189,7 @@ func (m *Mailbox) setPolicy(ctx context.Context, scope storage.PolicyScope, r st
 		return s.putPolicy(t, key, entry)
 	}}
 	var grows bool
-	err := s.view(func(tx *bbolt.Tx) (err error) {
+	err := s.view(func(tx *layered.Tx) (err error) {
 		_, grows, err = planPolicy(tx, key, next, 0)
 		return err
 	})
@@ -212,7 +211,7 @@ func (m *Mailbox) setPolicy(ctx context.Context, scope storage.PolicyScope, r st
 func policyPages(document int) int64 { return depositPages(4*document, 1) }
 
 // planPolicy returns the entry that sets next at this age and whether it needs more room, or a *storage.RevisionError.
-func planPolicy(tx *bbolt.Tx, key []byte, next policyEntry, age time.Duration) (_ policyEntry, grows bool, err error) {
+func planPolicy(tx *layered.Tx, key []byte, next policyEntry, age time.Duration) (_ policyEntry, grows bool, err error) {
 	stored := policiesOf(tx).Get(key)
 	before, damage := decodePolicy(key, stored)
 	if next.revision != before.revision+1 && (damage == nil || next.revision == 0) {
@@ -246,7 +245,7 @@ func (m *Mailbox) PersonasOf(ctx context.Context, recipient string) iter.Seq2[st
 	return func(yield func(storage.PolicyRecord, error) bool) {
 		owner, last := ownerOf(recipient), []byte{0}
 		own := policyKey(storage.PolicyScope{Recipient: recipient})
-		list(ctx, m.store, yield, func(tx *bbolt.Tx) (storage.PolicyRecord, bool, error) {
+		list(ctx, m.store, yield, func(tx *layered.Tx) (storage.PolicyRecord, bool, error) {
 			c := policiesOf(tx).Cursor()
 			for k, v := c.Seek(last); k != nil; {
 				if bytes.HasSuffix(k, owner[:]) && !bytes.Equal(k, last) && !bytes.Equal(k, own) {

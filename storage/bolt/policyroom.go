@@ -8,9 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/internal/policyroom"
 )
 
@@ -53,7 +52,7 @@ func (s *Store) makePolicyRoom(t *txn, key []byte, next policyEntry, listed bool
 
 // policyStock is a policyroom.Stock in one transaction.
 type policyStock struct {
-	tx     *bbolt.Tx
+	tx     *layered.Tx
 	caps   storage.PolicyCaps
 	totals *policyTotals
 	known  knownOwners
@@ -105,7 +104,7 @@ func (t *policyTotals) add(r roomRecord, n int) {
 func (t *policyTotals) isCounted() bool { return t != nil && t.sources != nil }
 
 // count counts all policies. After a panic it has those before the damaged page.
-func (t *policyTotals) count(tx *bbolt.Tx, caps storage.PolicyCaps) error {
+func (t *policyTotals) count(tx *layered.Tx, caps storage.PolicyCaps) error {
 	*t = policyTotals{sources: map[share]int64{}}
 	return policiesOf(tx).ForEach(func(k, v []byte) error {
 		r, _ := roomRecordOf(k, v, caps)
@@ -121,13 +120,13 @@ type policyLedger struct {
 	unused    atomic.Bool                  // the file had no policy at the start, and none was written since
 
 	// Used by the writer only.
-	tx     *bbolt.Tx     // the uncommitted transaction that has written policies, or nil
+	tx     *layered.Tx   // the uncommitted transaction that has written policies, or nil
 	totals *policyTotals // the totals including what tx has written
 	room   policyroom.Room[string, share]
 }
 
 // begin forgets what a transaction has done that has written policies and failed.
-func (l *policyLedger) begin(tx *bbolt.Tx) {
+func (l *policyLedger) begin(tx *layered.Tx) {
 	if l.tx != nil && l.tx != tx {
 		l.tx, l.room = nil, policyroom.Room[string, share]{}
 	}
@@ -141,7 +140,7 @@ func (l *policyLedger) forget() {
 }
 
 // totalsIn returns the totals in a transaction of the writer.
-func (l *policyLedger) totalsIn(tx *bbolt.Tx) (*policyTotals, error) {
+func (l *policyLedger) totalsIn(tx *layered.Tx) (*policyTotals, error) {
 	l.begin(tx)
 	totals := l.committed.Load()
 	if l.tx != nil {
@@ -171,7 +170,7 @@ func (l *policyLedger) write(t *txn, key, value []byte) error {
 		if last := l.committed.Load(); last != nil {
 			*l.totals = policyTotals{last.records, last.bytes, maps.Clone(last.sources)}
 		}
-		t.tx.OnCommit(func() {
+		t.tx.OnDurable(func() {
 			l.committed.Store(l.totals)
 			l.tx = nil
 		})
@@ -199,7 +198,7 @@ func (s *Store) policyTotals() (*policyTotals, error) {
 		return last, nil
 	}
 	totals := &policyTotals{}
-	err := s.view(func(tx *bbolt.Tx) error { return totals.count(tx, s.policies.caps) })
+	err := s.view(func(tx *layered.Tx) error { return totals.count(tx, s.policies.caps) })
 	if err == nil {
 		s.policies.committed.CompareAndSwap(last, totals)
 	}
@@ -263,7 +262,7 @@ func (s *Store) putPolicy(t *txn, key []byte, p policyEntry) error {
 
 // policiesSince returns the store's age since which the use of policies is recorded, or now if that has not begun.
 // Older entries have only the time of their last change, and count as used at this age.
-func policiesSince(tx *bbolt.Tx, now time.Duration) time.Duration {
+func policiesSince(tx *layered.Tx, now time.Duration) time.Duration {
 	if since := tx.Bucket(headBucket).Get(policiesSinceKey); len(since) == 8 {
 		return millis(since)
 	}
@@ -282,7 +281,7 @@ func (t *txn) beginPolicyUse() error {
 // adoptPolicies makes the policies of a holdmail that did not record their use count as used now.
 func (s *Store) adoptPolicies() error {
 	var old bool
-	err := s.view(func(tx *bbolt.Tx) error {
+	err := s.view(func(tx *layered.Tx) error {
 		if tx.Bucket(headBucket).Get(policiesSinceKey) == nil {
 			first, _ := policiesOf(tx).Cursor().Seek(nil)
 			old = first != nil

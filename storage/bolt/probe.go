@@ -20,17 +20,17 @@ func (errGone) Error() string {
 }
 func (errGone) Unwrap() error { return storage.ErrBroken }
 
-// Probe tests that mail would reach the disk: it checks that the file is still at its path, and makes an empty
-// commit unless one has just succeeded. A failed commit has the same effects as that of a deposit. While the file is not at
+// Probe tests that mail would reach the disk: it checks that the file is still at its path, and makes a
+// commit unless one has just succeeded and the redo log is empty. A failed commit has the same effects as that of a deposit. While the file is not at
 // its path, the store refuses deposits, and mail can be fetched and removed.
 func (s *Store) Probe(ctx context.Context) error {
 	w := s.writer
 	err := w.do(ctx, &task{work: func(t *txn) error {
 		w.space.Test(readyBytes)
-		if w.findFile() == nil && time.Since(w.synced) < recentCommit {
+		if w.findFile() == nil && time.Since(w.synced) < recentCommit && s.overlay.Load() == nil {
 			return nil
 		}
-		return t.tx.Bucket(headBucket).Put(clockKey, s.age.Save())
+		return s.commitAnyway(t)
 	}})
 	if err == nil && w.gone.Load() {
 		return errGone{}

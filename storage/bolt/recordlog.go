@@ -5,9 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/internal/ids"
 )
 
@@ -33,6 +32,7 @@ type recordLog struct {
 
 	expiredCopies []expiredCopy // what the transaction has removed after its expiry, if Options.ListExpired is set
 
+	added     *keySet      // set only in write transactions
 	shares    *shareLedger // set only for mail, in write transactions
 	computers *computers   // set only for deliveries, by loadState
 }
@@ -40,7 +40,7 @@ type recordLog struct {
 // logCaps are the largest totals that a log may reach.
 type logCaps struct{ all, owner storage.Totals }
 
-func openLog(tx *bbolt.Tx, l layout, ttl, age time.Duration, caps logCaps) recordLog {
+func openLog(tx *layered.Tx, l layout, ttl, age time.Duration, caps logCaps) recordLog {
 	log := recordLog{layout: l, records: treeOf(tx, l.records), ttl: ttl, age: age, caps: caps}
 	log.owners = log.records
 	if l.indexed() {
@@ -49,7 +49,7 @@ func openLog(tx *bbolt.Tx, l layout, ttl, age time.Duration, caps logCaps) recor
 	return log
 }
 
-func (l *recordLog) loadState(tx *bbolt.Tx) (err error) {
+func (l *recordLog) loadState(tx *layered.Tx) (err error) {
 	if l.logState, err = readState(tx, l.layout.stateKey); err == nil && !l.layout.indexed() {
 		l.computers, err = readComputers(tx)
 	}
@@ -58,7 +58,7 @@ func (l *recordLog) loadState(tx *bbolt.Tx) (err error) {
 }
 
 // saveState writes what has changed of the log's state. It is called once before a commit.
-func (l *recordLog) saveState(tx *bbolt.Tx) error {
+func (l *recordLog) saveState(tx *layered.Tx) error {
 	if l.computers != nil && l.computers.changed {
 		if err := l.computers.write(tx); err != nil {
 			return err
@@ -146,6 +146,7 @@ func (l *recordLog) add(key []byte, a addition) error {
 // put writes a new record with its body and its note, and raises the sequence of the log if necessary.
 func (l *recordLog) put(key []byte, r record, a addition) error {
 	l.computers.count(r.computer, r.countedBytes(), 1)
+	*l.added = append(*l.added, key)
 	r.body = nil // a salvaged record still has its old body here
 	r.bodyInBucket = r.shared || r.size > inlineBytes
 	if !r.bodyInBucket {

@@ -5,16 +5,15 @@ import (
 	"errors"
 	"fmt"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 // Recount counts all messages and returns their totals. It returns an error that says where
 // if anything in the store contradicts them, or if a record of any other kind
 // is damaged. It reads the whole store in one transaction, so it is for tests and repairs.
 func (s *Store) Recount(ctx context.Context) (t storage.Totals, err error) {
-	err = s.view(func(tx *bbolt.Tx) error {
+	err = s.view(func(tx *layered.Tx) error {
 		l := s.mailLog(tx, 0)
 		t, err = l.recount(tx)
 		if err != nil {
@@ -52,7 +51,7 @@ func (s *Store) recountShares(ctx context.Context) error {
 
 // recount reads the whole log, counts its records, and returns their totals. It
 // returns an error that says where if anything in the log contradicts them.
-func (l *recordLog) recount(tx *bbolt.Tx) (sum storage.Totals, err error) {
+func (l *recordLog) recount(tx *layered.Tx) (sum storage.Totals, err error) {
 	if err := l.loadState(tx); err != nil {
 		return sum, err
 	}

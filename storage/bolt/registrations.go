@@ -8,9 +8,8 @@ import (
 	"maps"
 	"slices"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 // Register replaces the registered hooks. Once it returns nil the change is on the disk.
@@ -66,7 +65,7 @@ func (h *Hooks) Registered(ctx context.Context) (hooks []storage.Hook, err error
 
 // Registrations returns the registered hooks of all home computers, sorted.
 func (t *Transfer) Registrations(context.Context) (all []storage.Registration, err error) {
-	err = t.store.view(func(tx *bbolt.Tx) error {
+	err = t.store.view(func(tx *layered.Tx) error {
 		all, err = registered(tx)
 		return err
 	})
@@ -74,7 +73,7 @@ func (t *Transfer) Registrations(context.Context) (all []storage.Registration, e
 }
 
 // registered returns the registered hooks, without those that are damaged. Their home computers register them again.
-func registered(tx *bbolt.Tx) (all []storage.Registration, err error) {
+func registered(tx *layered.Tx) (all []storage.Registration, err error) {
 	first := firstComputer(tx)
 	err = treeOf(tx, registrationBucket).ForEach(func(k, v []byte) error {
 		if checkRegistration(k, v) != nil {
@@ -150,14 +149,14 @@ func (t *txn) putRegistered(before []storage.Registration, after map[storage.Hoo
 	if same && treeOf(t.tx, registrationBucket).ForEach(checkRegistration) == nil {
 		return nil
 	}
-	if err := t.tx.DeleteBucket(registrationBucket); err != nil {
+	if err := t.tx.Top().DeleteBucket(registrationBucket); err != nil {
 		return err
 	}
-	b, err := t.tx.CreateBucket(registrationBucket)
+	b, err := t.tx.Top().CreateBucket(registrationBucket)
 	if err != nil {
 		return err
 	}
-	b.FillPercent = appendFill
+	b.Fill(appendFill)
 	for _, hook := range slices.SortedFunc(maps.Keys(after), func(a, b storage.Hook) int { return bytes.Compare(a[:], b[:]) }) {
 		of := after[hook]
 		if err := b.Put(hook[:], withSum(hook[:], of[:])); err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/pagecache"
 	"github.com/holdmail/holdmail/storage/internal/ids"
 	"github.com/holdmail/holdmail/storage/internal/late"
@@ -171,8 +172,10 @@ func (w *writer) awaitRepair(ctx context.Context) error {
 // A failed sync marks the pages that it could not write as written, and readers see them although the
 // disk does not have them. Therefore reopen drops the file's cached pages, and reads the disk.
 //
-// What is in memory stays valid: live challenges, the age of the store, and reserved delivery ids.
+// What is in memory stays valid: live challenges, the age of the store, reserved delivery ids, and the overlay. The
+// commit of skipUsedIDs voids a record that has failed.
 func (s *Store) reopen() error {
+	s.writer.endRedo()
 	before, err := s.writer.space.File().Stat()
 	if err != nil {
 		return err
@@ -209,7 +212,7 @@ func (s *Store) openForReading() error {
 	if err != nil {
 		return err
 	}
-	if err := boltfile.View(db, s.checkUnchanged); err != nil {
+	if err := layered.View(db, s.overlay.Load(), s.checkUnchanged); err != nil {
 		return errors.Join(err, db.Close())
 	}
 	s.replacing.Lock()
@@ -240,7 +243,7 @@ func (s *Store) resume(db *bbolt.DB, before os.FileInfo) error {
 	if !os.SameFile(before, now) && s.writer.committed != 0 {
 		return errReplaced
 	}
-	if err := boltfile.View(db, s.checkUnchanged); err != nil {
+	if err := layered.View(db, s.overlay.Load(), s.checkUnchanged); err != nil {
 		return err
 	}
 	if err := s.useFile(db); err != nil {
@@ -251,7 +254,7 @@ func (s *Store) resume(db *bbolt.DB, before os.FileInfo) error {
 
 // checkUnchanged returns an error unless tx is the last acknowledged commit, or the one after it, whose
 // outcome was unknown.
-func (s *Store) checkUnchanged(tx *bbolt.Tx) error {
+func (s *Store) checkUnchanged(tx *layered.Tx) error {
 	if !bytes.Equal(tx.Bucket(headBucket).Get(secretKey), s.names.Secret[:ids.SecretBytes]) {
 		return errReplaced
 	}
@@ -265,6 +268,10 @@ func (s *Store) checkUnchanged(tx *bbolt.Tx) error {
 	if failed := s.writer.failed; failed != nil && tx.ID() < failed.id {
 		failed.missing = true
 	}
+	if tx.ID() != s.writer.committed { // the commit has the overlay
+		s.overlay.Store(nil)
+	}
+	s.unsynced.Store(nil)
 	shares, err := loadShares(tx)
 	if err != nil { // the rest of the mail is worth more than exact shares
 		s.opts.Log.Error("some of the mail is damaged", "cause", err)

@@ -13,11 +13,10 @@ import (
 	"syscall"
 	"time"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/filelock"
 	"github.com/holdmail/holdmail/storage/internal/age"
@@ -138,6 +137,7 @@ func (r *Restoration) check(ctx context.Context, o Options) (err error) {
 	if r.Taken, err = savedAt(r.prepared); err != nil {
 		return err
 	}
+	o.redoBytes = noRedo
 	s, err := openFile(r.prepared, o)
 	if err != nil {
 		return err
@@ -159,12 +159,7 @@ func (r *Restoration) check(ctx context.Context, o Options) (err error) {
 
 // savedAt returns the time of the last commit, or zero if the clock was not synchronised.
 func savedAt(path string) (saved time.Time, err error) {
-	db, err := openReadOnly(path)
-	if err != nil {
-		return saved, err
-	}
-	defer db.Close()
-	err = boltfile.View(db, func(tx *bbolt.Tx) error {
+	err = viewClosed(path, lockTimeout, func(tx *layered.Tx) error {
 		saved = age.WallTime(tx.Bucket(headBucket).Get(clockKey))
 		return nil
 	})
@@ -175,9 +170,11 @@ func savedAt(path string) (saved time.Time, err error) {
 // ids that they have seen, and would ignore a new message. Nobody may know how many ids were used, or
 // how often this backup was restored, so the store continues at a random place far ahead.
 func (s *Store) skipIDs(ctx context.Context) error {
-	return s.writer.do(ctx, &task{work: func(t *txn) error {
-		return t.mail.records.SetSequence(t.mail.records.Sequence() + 1<<47 + rand.Uint64N(1<<47))
-	}})
+	return s.writer.do(ctx, &task{work: func(t *txn) error { return jumpAhead(t.mail.records) }})
+}
+
+func jumpAhead(mail tree) error {
+	return mail.SetSequence(mail.Sequence() + 1<<47 + rand.Uint64N(1<<47))
 }
 
 // Replace puts the backup in the place of the store. The store is not lost: Replace returns its new
@@ -263,13 +260,8 @@ func (r *Restoration) compare(ctx context.Context, backup *Store) error {
 		r.Unusable = judge(ctx, r.path, boltfile.Store, err)
 		return context.Cause(ctx)
 	}
-	db, err := openReadOnly(r.path)
-	if err != nil {
-		return err
-	}
-	defer db.Close()
-	return backup.view(func(old *bbolt.Tx) error {
-		err := boltfile.View(db, func(now *bbolt.Tx) error { return r.compareMail(backup, old, now) })
+	return backup.view(func(old *layered.Tx) error {
+		err := viewClosed(r.path, lockTimeout, func(now *layered.Tx) error { return r.compareMail(backup, old, now) })
 		if errors.Is(err, errDamaged) {
 			r.Known, r.Returning, r.Newer = false, nil, 0
 			r.Unusable = judge(ctx, r.path, boltfile.Store, err)
@@ -280,7 +272,7 @@ func (r *Restoration) compare(ctx context.Context, backup *Store) error {
 }
 
 // compareMail sets Known, Returning and Newer, if both are states of the same store.
-func (r *Restoration) compareMail(backup *Store, old, now *bbolt.Tx) error {
+func (r *Restoration) compareMail(backup *Store, old, now *layered.Tx) error {
 	if err := checkHead(now); err != nil { // the secret may be damaged
 		return err
 	}

@@ -11,10 +11,9 @@ import (
 	"strconv"
 	"time"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 // Rows implements storage.Rows. In the file, each value follows a checksum of itself and its key.
@@ -23,7 +22,7 @@ type Rows struct{ store *Store }
 // Rows returns the store's rows.
 func (s *Store) Rows() *Rows { return &Rows{s} }
 
-func rowsOf(tx *bbolt.Tx) tree { return treeOf(tx, optionalBucket).Bucket(rowBucket) }
+func rowsOf(tx *layered.Tx) tree { return treeOf(tx, optionalBucket).Bucket(rowBucket) }
 
 func encodeRow(key, value []byte) []byte {
 	b := make([]byte, 0, 4+len(value))
@@ -63,7 +62,7 @@ func (r *Rows) damaged(key []byte, err error) { r.store.damaged(kindOf(rowBucket
 
 // Get implements storage.Rows.
 func (r *Rows) Get(_ context.Context, key string) (value []byte, err error) {
-	err = r.store.view(func(tx *bbolt.Tx) error {
+	err = r.store.view(func(tx *layered.Tx) error {
 		found, err := r.value(rowsOf(tx), key)
 		value = bytes.Clone(found)
 		return err
@@ -76,7 +75,7 @@ func (r *Rows) Get(_ context.Context, key string) (value []byte, err error) {
 
 // Range implements storage.Rows. If a page is damaged, it goes on behind it.
 func (r *Rows) Range(ctx context.Context, from, to string, limit int) (found []storage.Row, err error) {
-	err = r.store.view(func(tx *bbolt.Tx) error {
+	err = r.store.view(func(tx *layered.Tx) error {
 		rows := rowsOf(tx)
 		for at := []byte(from); at != nil && string(at) < to; at = r.store.keyBehind(rows, at) {
 			err := guard.Do(func() error {

@@ -14,6 +14,8 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
+	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/internal/age"
@@ -58,13 +60,18 @@ func salvage(ctx context.Context, from, to string, o Options, lost func(string))
 	if err := s.findRoot(); err != nil {
 		return done, err
 	}
-	if s.root.Missing() && !s.hasRecord() {
+	logs, err := redo.Find(ctx, s.old, size)
+	if err != nil {
+		return done, err
+	}
+	if s.root.Missing() && len(logs) == 0 && !s.hasRecord() {
 		return done, nothingToSalvage(ctx, from)
 	}
 	s.findHead()
 	if err := s.readVersion(); err != nil {
 		return done, err
 	}
+	s.addRedo(logs)
 	if err := s.create(to, o); err != nil {
 		if errors.Is(err, errDamaged) { // the damage is in the new file, which is gone
 			return done, err
@@ -123,17 +130,20 @@ func giveFileToOwner(path, folder string) error {
 
 // salvager reads a damaged store, and writes another.
 type salvager struct {
-	ctx         context.Context
-	old         io.ReaderAt
-	size        int64 // the length of old in bytes
-	file        *pages.File
-	root, head  pages.Tree // the old store's root and head
-	headDamaged bool       // no head is whole, so any of its values may be wrong
-	version     int        // the old store's schema version
-	to          *Store
-	lost        func(string)
-	done        Salvaged
-	clock       storage.Clock
+	ctx           context.Context
+	old           io.ReaderAt
+	size          int64 // the length of old in bytes
+	file          *pages.File
+	root, head    pages.Tree // the old store's root and head
+	headDamaged   bool       // no head is whole, so any of its values may be wrong
+	headIsEarlier bool       // the head is that of the commit before the root
+	lostChanges   bool       // a record of the redo log is missing, so the totals in the head may be wrong
+	lacksCommit   bool       // commits may be missing between the root and the redo log
+	version       int        // the old store's schema version
+	to            *Store
+	lost          func(string)
+	done          Salvaged
+	clock         storage.Clock
 
 	pending []func(*txn) error // additions for the next commit
 	bytes   int                // the size of these additions
@@ -155,7 +165,7 @@ func (s *salvager) findHead() {
 	states, _ := s.file.States() // findRoot has reported what is missing
 	if len(states) == 2 {
 		if before := s.headOf(states[1].Root); s.ageMillis(before) > 0 && s.isWhole(before) {
-			s.head = before
+			s.head, s.headIsEarlier = before, true
 			s.lost("the last head of the store: the one before is used")
 			return
 		}
@@ -229,6 +239,7 @@ func (s *salvager) fill(path string, o Options) (err error) {
 	if err := s.copyHead(path, head); err != nil {
 		return err
 	}
+	o.redoBytes = noRedo
 	if s.to, err = openFile(path, o); err != nil {
 		return err
 	}
@@ -262,7 +273,7 @@ func (s *salvager) copyHead(path string, head pages.Tree) error {
 	if err != nil {
 		return err
 	}
-	err = updateHead(db, func(tx *bbolt.Tx) error {
+	err = updateHead(db, func(tx *layered.Tx) error {
 		to := tx.Bucket(headBucket)
 		if err := s.copyClock(to, s.value(head, clockKey)); err != nil {
 			return err
@@ -281,7 +292,7 @@ func (s *salvager) copyHead(path string, head pages.Tree) error {
 }
 
 // copyClock copies the age of the store, unless it may be damaged: one that is too high would expire all mail.
-func (s *salvager) copyClock(head *bbolt.Bucket, saved []byte) error {
+func (s *salvager) copyClock(head tree, saved []byte) error {
 	if len(saved) == 0 {
 		return nil
 	}

@@ -5,8 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"go.etcd.io/bbolt"
-
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
 
@@ -39,7 +38,7 @@ func (l *salvagedLog) compareIndex() error {
 	if err := l.flush(); err != nil {
 		return err
 	}
-	return l.to.view(func(tx *bbolt.Tx) error {
+	return l.to.view(func(tx *layered.Tx) error {
 		l.reportMissing(tx, missing, added)
 		return nil
 	})
@@ -56,7 +55,7 @@ func (l *salvagedLog) missingEntries() (missing []indexKey, err error) {
 			if _, isTotals := l.layout.totalsOwner(e.Key); isTotals {
 				return nil
 			}
-			return l.to.view(func(tx *bbolt.Tx) error {
+			return l.to.view(func(tx *layered.Tx) error {
 				if tx.Bucket(l.layout.index).Get(e.Key) == nil {
 					missing = append(missing, indexKey{owner(e.Key), sequenceOf(e.Key[len(owner{}):])})
 				}
@@ -110,7 +109,7 @@ func (l *salvagedLog) likelyOwners(r salvagedRecord, inIndex []owner) []owner {
 
 // reportMissing reports the entries that the new store still lacks. It leaves out the damaged entry of an added copy,
 // which has half of its key, and an id that never existed.
-func (l *salvagedLog) reportMissing(tx *bbolt.Tx, missing, added []indexKey) {
+func (l *salvagedLog) reportMissing(tx *layered.Tx, missing, added []indexKey) {
 	for _, p := range missing {
 		key := sequenceKey(p.sequence)
 		if tx.Bucket(l.layout.index).Get(entryKey(p.owner, key)) != nil {
@@ -126,7 +125,7 @@ func (l *salvagedLog) reportMissing(tx *bbolt.Tx, missing, added []indexKey) {
 }
 
 // isLost reports whether the old store may have a record that the new one lacks.
-func (l *salvagedLog) isLost(tx *bbolt.Tx, key []byte) bool {
+func (l *salvagedLog) isLost(tx *layered.Tx, key []byte) bool {
 	_, ok, _, err := l.file.Find(l.records, key)
 	return (ok || err != nil || l.inGap(key)) && tx.Bucket(l.layout.records).Get(key) == nil
 }

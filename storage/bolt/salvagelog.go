@@ -7,8 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"go.etcd.io/bbolt"
-
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/internal/ids"
 )
@@ -44,9 +43,10 @@ func (s *salvager) mailLog(head pages.Tree, o Options) *salvagedLog {
 	notes, _ := s.open(kindOf(noteBucket))
 	records, index := s.countMail(s.root)
 	counted := s.totals(head, totalsKey)
-	if s.headDamaged {
+	if s.headDamaged || s.lostChanges {
 		counted = index
 	}
+	counted.whole = counted.whole && !s.lacksCommit
 	return &salvagedLog{
 		salvager: s, layout: mailLayout, keyBytes: 8,
 		incomplete: !records.is(counted), mixed: !records.is(counted) && !index.is(counted),
@@ -58,7 +58,7 @@ func (s *salvager) mailLog(head pages.Tree, o Options) *salvagedLog {
 func (s *salvager) hookLog(head pages.Tree, o Options) *salvagedLog {
 	return &salvagedLog{
 		salvager: s, layout: hookLayout, keyBytes: len(ids.Delivery{}),
-		incomplete:   !s.hasAllDeliveries(s.root, head),
+		incomplete:   s.lacksCommit || !s.hasAllDeliveries(s.root, head),
 		oldTTLMillis: s.readOldTTLMillis(head, hookTotalsKey, o.HookTTL),
 	}
 }
@@ -162,7 +162,7 @@ func (l *salvagedLog) copyUnreachable() error {
 
 // isCopied reports whether the new store has a record.
 func (l *salvagedLog) isCopied(key []byte) (has bool) {
-	_ = l.to.view(func(tx *bbolt.Tx) error { // after an error, the next commit fails too
+	_ = l.to.view(func(tx *layered.Tx) error { // after an error, the next commit fails too
 		has = tx.Bucket(l.layout.records).Get(key) != nil
 		return nil
 	})

@@ -7,9 +7,8 @@ import (
 	"slices"
 	"strconv"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/table"
 )
@@ -18,7 +17,7 @@ import (
 // commit writes some pages of every bucket that it changes (docs/dev/storage.md).
 //
 //	holdmail                        small values about the whole store
-//	  schema, secret, totals, hook totals, computers, clock, closed, policies since, checksum
+//	  schema, secret, totals, hook totals, computers, clock, closed, policies since, redo, lost changes, checksum
 //	owners
 //	  <owner>                -> when the owner removed mail: see knownOwners
 //	log                             mail: see layout
@@ -48,6 +47,8 @@ import (
 //	  <origin>               -> bucket: <position there> -> <sequence>, and removing if that has begun there
 //	shares                          valid only while the store is closed
 //	  <share>                -> totals of the share, or the number of mailboxes
+//	redo                            only in redoVersion
+//	  redo                   -> the redo log: see logfile.go
 //
 // bbolt keeps small buckets inside the root page, which every commit writes anyway. The
 // bucket holdmail is always there; owners, hooks and addresses are there while they are small.
@@ -65,6 +66,9 @@ import (
 // ever had.
 const schemaVersion = 10
 
+// redoVersion is the version of a file that has a redo log, which older programs would miss. It is schemaVersion otherwise.
+const redoVersion = 11
+
 var (
 	headBucket         = []byte("holdmail")
 	logBucket          = []byte("log")
@@ -75,19 +79,22 @@ var (
 	challengeBucket    = []byte("challenges")
 	shareBucket        = []byte("shares")
 	copiedBucket       = []byte("copied")
+	redoBucket         = []byte("redo")
 	optionalBucket     = []byte("delivery")
 	noteBucket         = []byte("notes")    // a bucket in optionalBucket
 	policyBucket       = []byte("policies") // a bucket in optionalBucket
 	rowBucket          = []byte("rows")     // a bucket in optionalBucket
 
-	schemaKey     = []byte("schema")      // schemaVersion, in decimal
-	secretKey     = []byte("secret")      // 32 random bytes that hide sequence numbers in ids
-	totalsKey     = []byte("totals")      // logState of the mail; absent before the first message
-	hookTotalsKey = []byte("hook totals") // logState of the deliveries; absent before the first
-	computersKey  = []byte("computers")   // the encoded computers
-	clockKey      = []byte("clock")       // the saved age.Clock
-	headSumKey    = []byte("checksum")    // the headSum of the other values
-	closedKey     = []byte("closed")      // number of the transaction that closed the file in order
+	schemaKey     = []byte("schema")       // schemaVersion, in decimal
+	secretKey     = []byte("secret")       // 32 random bytes that hide sequence numbers in ids
+	totalsKey     = []byte("totals")       // logState of the mail; absent before the first message
+	hookTotalsKey = []byte("hook totals")  // logState of the deliveries; absent before the first
+	computersKey  = []byte("computers")    // the encoded computers
+	clockKey      = []byte("clock")        // the saved age.Clock
+	headSumKey    = []byte("checksum")     // the headSum of the other values
+	closedKey     = []byte("closed")       // number of the transaction that closed the file in order
+	redoKey       = []byte("redo")         // the redoHead, while there is a log
+	lostKey       = []byte("lost changes") // present once a record of the log was damaged after a crash
 
 	policiesSinceKey = []byte("policies since") // the age since which the use of policies is recorded; absent before the first policy
 )
@@ -113,9 +120,9 @@ func kinds() []kind {
 
 // checkSchema returns the version of the file's schema. It returns an error if the file
 // is not a holdmail store, or if this program cannot read its version.
-func checkSchema(tx *bbolt.Tx) (version int, err error) {
+func checkSchema(tx *layered.Tx) (version int, err error) {
 	head := tx.Bucket(headBucket)
-	if head == nil {
+	if !head.Exists() {
 		return 0, errNoHead
 	}
 	return parseVersion(string(head.Get(schemaKey)))
@@ -131,15 +138,15 @@ func parseVersion(text string) (version int, err error) {
 	if err != nil || version < 1 {
 		return 0, fmt.Errorf("the store's version is %q: %w", text, errDamaged)
 	}
-	if version > schemaVersion {
-		return 0, fmt.Errorf("the store has version %d, and this holdmail reads version %d: %w", version, schemaVersion, errNewer)
+	if version > redoVersion {
+		return 0, fmt.Errorf("the store has version %d, and this holdmail reads version %d: %w", version, redoVersion, errNewer)
 	}
-	return version, nil
+	return min(version, schemaVersion), nil
 }
 
 // putSchema gives the file the schema of schemaVersion. The file may be empty or have any
 // older version.
-func putSchema(tx *bbolt.Tx) error {
+func putSchema(tx *layered.Tx) error {
 	for _, p := range trees(schemaVersion) {
 		if err := p.create(tx); err != nil {
 			return err
@@ -237,7 +244,7 @@ func (k kind) checkEntry(t tree, key, value []byte) error {
 }
 
 // checkEntries returns an error if an entry of any kind is damaged.
-func checkEntries(tx *bbolt.Tx) error {
+func checkEntries(tx *layered.Tx) error {
 	for _, k := range kinds() {
 		t, ok := k.open(tx)
 		if !ok || k.check == nil {
@@ -251,7 +258,7 @@ func checkEntries(tx *bbolt.Tx) error {
 }
 
 // open returns the bucket in a file of the present version; ok is false if the file need not have it, and lacks it.
-func (k kind) open(tx *bbolt.Tx) (t tree, ok bool) {
+func (k kind) open(tx *layered.Tx) (t tree, ok bool) {
 	t = treeOf(tx, k.path[0])
 	for _, name := range k.path[1:] {
 		t = t.Bucket(name)
@@ -270,7 +277,7 @@ func (p bucketPath) overlaps(other bucketPath) bool {
 	return slices.EqualFunc(p[:n], other[:n], bytes.Equal)
 }
 
-func (p bucketPath) find(tx *bbolt.Tx) *bbolt.Bucket {
+func (p bucketPath) find(tx *layered.Tx) tree {
 	b := tx.Bucket(p[0])
 	for _, name := range p[1:] {
 		b = b.Bucket(name)
@@ -278,15 +285,14 @@ func (p bucketPath) find(tx *bbolt.Tx) *bbolt.Bucket {
 	return b
 }
 
-func (p bucketPath) create(tx *bbolt.Tx) error {
-	b, err := tx.CreateBucketIfNotExists(p[0])
-	for _, name := range p[1:] {
-		if err != nil {
+func (p bucketPath) create(tx *layered.Tx) (err error) {
+	b := tx.Top()
+	for _, name := range p {
+		if b, err = b.CreateBucketIfNotExists(name); err != nil {
 			return err
 		}
-		b, err = b.CreateBucketIfNotExists(name)
 	}
-	return err
+	return nil
 }
 
 var errNoBucket = fmt.Errorf("a bucket is missing: %w", errDamaged)

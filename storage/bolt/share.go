@@ -10,10 +10,9 @@ import (
 	"maps"
 	"slices"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 // share says which parts of the store a copy counts towards, besides its mailbox. Zero is
@@ -111,16 +110,16 @@ func (t *fixedTotals) all() iter.Seq2[share, *storage.Totals] {
 }
 
 // save writes the totals for the next Open. They are valid until something else is committed.
-func (t *shareTotals) save(tx *bbolt.Tx) error {
+func (t *shareTotals) save(tx *layered.Tx) error {
 	if old := treeOf(tx, shareBucket); old.Exists() {
 		if err := old.ForEach(checkShareKey); err != nil {
 			return err
 		}
-		if err := tx.DeleteBucket(shareBucket); err != nil {
+		if err := tx.Top().DeleteBucket(shareBucket); err != nil {
 			return err
 		}
 	}
-	b, err := tx.CreateBucket(shareBucket)
+	b, err := tx.Top().CreateBucket(shareBucket)
 	if err != nil {
 		return err
 	}
@@ -161,15 +160,15 @@ func checkShare(key, value []byte) error {
 
 func (s share) key() []byte { return binary.BigEndian.AppendUint16(nil, uint16(s)) }
 
-func (s share) save(b *bbolt.Bucket, held storage.Totals) error {
+func (s share) save(b tree, held storage.Totals) error {
 	return b.Put(s.key(), withSum(s.key(), encodeTotals(held)))
 }
 
 // loadShares returns the totals that save wrote, or the result of countShares if the file was not
 // closed in order.
-func loadShares(tx *bbolt.Tx) (*shareTotals, error) {
+func loadShares(tx *layered.Tx) (*shareTotals, error) {
 	b := tx.Bucket(shareBucket)
-	if b == nil || !closedInOrder(tx) {
+	if !b.Exists() || !closedInOrder(tx) {
 		t, err := countShares(tx)
 		return t, cmp.Or(err, checkIndexCount(tx))
 	}
@@ -188,7 +187,7 @@ func loadShares(tx *bbolt.Tx) (*shareTotals, error) {
 
 // checkIndexCount returns an error if the index does not list as many messages as the head counts, as in a copy that was
 // made while mail arrived. No fetch would notice what the index lacks.
-func checkIndexCount(tx *bbolt.Tx) (err error) {
+func checkIndexCount(tx *layered.Tx) (err error) {
 	defer guard.Recover(&err)
 	state, err := readState(tx, totalsKey)
 	if err != nil {
@@ -209,7 +208,7 @@ func checkIndexCount(tx *bbolt.Tx) (err error) {
 
 // countShares counts all mail in tx. With an error it returns what it has counted: all but the damaged entries, up to
 // a damaged page.
-func countShares(tx *bbolt.Tx) (t *shareTotals, err error) {
+func countShares(tx *layered.Tx) (t *shareTotals, err error) {
 	defer guard.Recover(&err)
 	t = &shareTotals{}
 	var damage error

@@ -17,11 +17,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskwatch"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/pagecache"
+	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 	"github.com/holdmail/holdmail/storage/internal/age"
 	"github.com/holdmail/holdmail/storage/internal/challenge"
 	"github.com/holdmail/holdmail/storage/internal/ids"
@@ -48,19 +49,26 @@ type Options struct {
 	openFile      func(string, int, os.FileMode) (*os.File, error) // tests set it to make writes fail
 	compacted     func(from, to *bbolt.DB)                         // a test's hook, called before a new file takes the place of the old one
 	repairPause   time.Duration                                    // only tests set it; 0 means repairPause
+	redoBytes     int                                              // the length of the redo log; 0 means redo.Size, and noRedo none
 	maxMappedCopy int64                                            // only tests set it; 0 means maxMappedCopy()
 }
+
+// noRedo is the Options.redoBytes of a store that commits each batch.
+const noRedo = -1
 
 // Store is an open store.
 type Store struct {
 	opts        Options
-	path        string               // the path as it was given, because the process may lack access to the folders above a relative one
-	absolute    string               // where commits look for the file, also after a change of the working directory
-	memory      *os.File             // the file of OpenMemory, which has its path only while it is open
-	replacing   sync.RWMutex         // held by each reader; guards db against replaceFile
-	db          *bbolt.DB            // the leader of the writer may use it without replacing
-	dbFile      *os.File             // the descriptor with which db holds the lock; used by the leader only
-	first       pagecache.FirstPages // the meta pages of db; guarded like db
+	path        string                          // the path as it was given, because the process may lack access to the folders above a relative one
+	absolute    string                          // where commits look for the file, also after a change of the working directory
+	memory      *os.File                        // the file of OpenMemory, which has its path only while it is open
+	replacing   sync.RWMutex                    // held by each reader; guards db against replaceFile
+	db          *bbolt.DB                       // the leader of the writer may use it without replacing
+	dbFile      *os.File                        // the descriptor with which db holds the lock; used by the leader only
+	first       pagecache.FirstPages            // the meta pages of db; guarded like db
+	overlay     atomic.Pointer[layered.Overlay] // the changes in the redo log, or nil
+	redo        *liveRedo                       // nil if the file has no redo log; used by the leader only
+	unsynced    atomic.Pointer[keySet]          // the records of a commit that readers may see before its sync has ended, or nil
 	names       ids.Namer
 	deliveries  ids.Deliveries
 	age         *age.Clock
@@ -110,6 +118,7 @@ func (o Options) withDefaults() Options {
 		o.Start = context.Background()
 	}
 	o.maxMappedCopy = cmp.Or(o.maxMappedCopy, maxMappedCopy())
+	o.redoBytes = cmp.Or(o.redoBytes, redo.Size)
 	o.repairPause = cmp.Or(o.repairPause, repairPause)
 	return o
 }
@@ -153,7 +162,10 @@ func openFile(path string, o Options) (_ *Store, err error) {
 
 func (s *Store) start() error {
 	s.db.AllocSize = 0 // package diskspace makes the file grow
-	if err := upgrade(s.db, s.opts.Options); err != nil {
+	if err := s.loadRedo(); err != nil {
+		return err
+	}
+	if err := s.upgrade(); err != nil {
 		return err
 	}
 	if err := s.load(); err != nil {
@@ -181,6 +193,9 @@ func (s *Store) start() error {
 		go s.writer.leadForCallers()
 	}
 	s.closeOnce = sync.OnceValue(s.close)
+	if err := s.betweenCommits(context.Background(), s.writer.checkpoint); err != nil {
+		s.opts.Log.Warn("the last changes before the crash stay in the redo log until the next commit", "cause", err)
+	}
 	s.forgetCopied(context.Background())
 	if err := s.adoptPolicies(); err != nil {
 		s.opts.Log.Warn("older delivery policies count as used until a later start", "cause", err)
@@ -188,10 +203,20 @@ func (s *Store) start() error {
 	return nil
 }
 
+// loadRedo reads what a crash has left in the redo log. The next commit takes that in, and deletes the log.
+func (s *Store) loadRedo() error {
+	o, err := readRedo(s.db, s.dbFile)
+	if o != nil {
+		s.overlay.Store(o)
+		s.redo = &liveRedo{}
+	}
+	return err
+}
+
 // load reads what the last process saved. It writes only if there are challenges to erase.
 func (s *Store) load() error {
 	var ageKnown, challenges bool
-	err := s.db.View(func(tx *bbolt.Tx) (err error) {
+	err := s.viewNow(func(tx *layered.Tx) (err error) {
 		head := tx.Bucket(headBucket)
 		if n := copy(s.names.Secret[:], head.Get(secretKey)); n != ids.SecretBytes {
 			return fmt.Errorf("a secret of %d bytes: %w", n, errDamaged)
@@ -203,7 +228,10 @@ func (s *Store) load() error {
 		}
 		s.oldMessageTTLMillis, s.oldHookTTLMillis = mail.oldTTLMillis, hooks.oldTTLMillis
 		s.deliveries.Begin(tx.Bucket(hookLogBucket).Sequence())
-		challenges = tx.Bucket(challengeBucket) != nil
+		challenges = tx.Bucket(challengeBucket).Exists()
+		if err := checkNothingLost(tx); err != nil {
+			s.damaged("the "+kindOf(headBucket).name, err)
+		}
 		shares, err := loadShares(tx)
 		if err != nil { // the rest of the mail is worth more than exact shares
 			s.damaged("the index of the mail", err)
@@ -215,7 +243,7 @@ func (s *Store) load() error {
 	if err != nil || !challenges {
 		return err
 	}
-	return boltfile.Update(s.db, func(tx *bbolt.Tx) error { return s.restoreChallenges(tx, ageKnown) })
+	return s.update(func(tx *layered.Tx) error { return s.restoreChallenges(tx, ageKnown) })
 }
 
 // Mailbox returns the store's mail.
@@ -249,7 +277,7 @@ func (s *Store) close() (err error) {
 	return err
 }
 
-// saveForRestart writes the live challenges, the totals of the shares, and the list of free
+// saveForRestart commits the overlay, and deletes the redo log. It then writes the live challenges, the totals of the shares, and the list of free
 // pages, which makes the next start faster. If the free space is not enough, it leaves out the list.
 func (s *Store) saveForRestart(live []challenge.Saved) {
 	if err := s.writer.repairFreeListHead(); err != nil {
@@ -257,19 +285,25 @@ func (s *Store) saveForRestart(live []challenge.Saved) {
 		return
 	}
 	s.db.MaxSize = int(s.writer.space.Size())
+	if s.writer.endRedo(); s.redo != nil { // it has its pages even on a full disk
+		if err := s.update(func(*layered.Tx) error { return nil }); err != nil {
+			s.opts.Log.Warn("the last changes stay in the redo log until the next start", "cause", err)
+			return
+		}
+	}
 	s.db.NoFreelistSync = false
-	save := func(tx *bbolt.Tx) error { return errors.Join(s.saveChallenges(tx, live), s.shares.Load().save(tx)) }
-	if err := updateHead(s.db, save); err == nil {
+	save := func(tx *layered.Tx) error { return errors.Join(s.saveChallenges(tx, live), s.shares.Load().save(tx)) }
+	if err := s.update(save); err == nil {
 		return
 	}
 	s.db.NoFreelistSync = true
-	if err := updateHead(s.db, save); err != nil {
+	if err := s.update(save); err != nil {
 		s.opts.Log.Warn("the live challenges could not be saved", "cause", err)
 	}
 }
 
 // mailLog returns the log of mail. Its records are envelopes, and their owners are mailboxes.
-func (s *Store) mailLog(tx *bbolt.Tx, age time.Duration) recordLog {
+func (s *Store) mailLog(tx *layered.Tx, age time.Duration) recordLog {
 	c := s.opts.Caps
 	l := openLog(tx, mailLayout, s.opts.MessageTTL, age, logCaps{
 		all:   storage.Totals{Bytes: c.TotalBytes, Messages: c.TotalMessages},
@@ -280,7 +314,7 @@ func (s *Store) mailLog(tx *bbolt.Tx, age time.Duration) recordLog {
 }
 
 // hookLog returns the log of deliveries. Their owners are hooks.
-func (s *Store) hookLog(tx *bbolt.Tx, age time.Duration) recordLog {
+func (s *Store) hookLog(tx *layered.Tx, age time.Duration) recordLog {
 	c := s.opts.Hooks
 	l := openLog(tx, hookLayout, s.opts.HookTTL, age, logCaps{
 		all:   storage.Totals{Bytes: c.Bytes, Messages: c.Deliveries},
@@ -335,6 +369,7 @@ func openMemoryFile(f *os.File, o Options) (*Store, error) {
 	if err := initialize(path); err != nil {
 		return nil, err
 	}
+	o.redoBytes = noRedo
 	return openFile(path, o)
 }
 

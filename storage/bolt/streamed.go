@@ -14,8 +14,8 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/stream"
 	"github.com/holdmail/holdmail/storage/filelock"
 )
@@ -37,14 +37,14 @@ func (s *Store) mustStream() bool {
 }
 
 // stream writes a copy of the store as it is in from, and syncs it.
-func (c *copier) stream(ctx context.Context, f *os.File, from *bbolt.Tx) error {
+func (c *copier) stream(ctx context.Context, f *os.File, from *layered.Tx) error {
 	version, err := checkSchema(from)
 	if err != nil {
 		return err
 	}
 	c.trees = trees(version)
 	return stream.Write(streamedFile{ctx, c, f}, func(root *stream.Bucket) error {
-		return c.streamBucket(root, boltfile.Wrap(from.Cursor().Bucket()), nil)
+		return c.streamBucket(root, from.Top(), nil)
 	})
 }
 
@@ -66,20 +66,9 @@ func (c *copier) streamBucket(to *stream.Bucket, from tree, path bucketPath) err
 	})
 }
 
-// streamHead copies the head as finishHead leaves it.
+// streamHead copies the head as headOfCopy returns it.
 func (c *copier) streamHead(to *stream.Bucket, from tree) error {
-	head := map[string][]byte{}
-	err := from.ForEach(func(key, value []byte) error {
-		head[string(key)] = value
-		return nil
-	})
-	delete(head, string(closedKey))
-	if c.clock != nil {
-		head[string(clockKey)] = c.clock()
-	}
-	if c.clock != nil && checkHead(from.Tx()) == nil {
-		head[string(headSumKey)] = sumOfHead(head)
-	}
+	head, err := c.headOfCopy(from)
 	for _, key := range slices.Sorted(maps.Keys(head)) {
 		err = cmp.Or(err, to.Put([]byte(key), head[key]))
 	}
@@ -135,7 +124,7 @@ func (c *compaction) runStreamed(ctx context.Context) error {
 }
 
 func (c *compaction) replaceByStream(ctx context.Context, f *os.File) error {
-	err := boltfile.View(c.store.db, func(from *bbolt.Tx) error {
+	err := c.store.viewNow(func(from *layered.Tx) error {
 		if isCopying(from) {
 			return errCopying
 		}

@@ -7,13 +7,12 @@ import (
 	"slices"
 	"time"
 
-	"go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
 
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/changes"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/internal/age"
 	"github.com/holdmail/holdmail/storage/internal/ids"
 )
@@ -23,26 +22,27 @@ const appendFill = 0.95
 
 // txn is one write transaction. Only the writer uses it.
 type txn struct {
-	tx          *bbolt.Tx
+	tx          *layered.Tx
 	mail, hooks recordLog
 	now         time.Time    // the best known wall-clock time
 	expired     bool         // expireOnce was called
 	headWhole   bool         // the head matched its checksum when t began
 	changes     *changes.Set // nil if no compaction is running
+	added       keySet       // the keys of the new records of both logs
+	forced      bool         // commitAnyway was called
 	keepCounted func()       // is called if the store is as t has left it
 }
 
 // newTxn begins the work of a transaction.
-func newTxn(tx *bbolt.Tx, s *Store) (*txn, error) {
+func newTxn(tx *layered.Tx, s *Store) (*txn, error) {
 	age, now := s.age.Now()
 	t := &txn{tx: tx, mail: s.mailLog(tx, age), hooks: s.hookLog(tx, age), now: now, changes: s.writer.changes, headWhole: checkHead(tx) == nil}
 	for _, l := range []*recordLog{&t.mail, &t.hooks} {
 		l.records = t.tracked(l.records)
 		l.owners = t.tracked(l.owners)
+		l.added = &t.added
 	}
 	t.loadShares(s, age)
-	t.mail.records.FillPercent = appendFill
-	t.hooks.records.FillPercent = appendFill
 	return t, errors.Join(t.mail.loadState(tx), t.hooks.loadState(tx))
 }
 
@@ -64,7 +64,7 @@ func (t *txn) loadShares(s *Store, age time.Duration) {
 	}
 	s.counted = nil // keepCounted puts it back
 	t.keepCounted = func() { s.counted = counted }
-	t.tx.OnCommit(func() {
+	t.tx.OnDurable(func() {
 		s.shares.Store(&ledger.shareTotals)
 		t.keepCounted()
 	})
@@ -82,11 +82,11 @@ func (t *txn) tracked(b tree) tree {
 // policies returns the bucket of policies.
 func (t *txn) policies() tree { return t.tracked(policiesOf(t.tx)) }
 
-// changed reports whether there is something to commit. bbolt makes a node of each page that a transaction writes to,
-// and of no other, so no task has to say that it has written.
-func (t *txn) changed() bool {
-	stats := t.tx.Stats()
-	return stats.GetNodeCount() > 0
+// commitAnyway is a task that makes bbolt commit, even if nothing has changed.
+func (s *Store) commitAnyway(t *txn) error {
+	t.forced = true
+	t.tx.NeedCommit()
+	return t.tx.Bucket(headBucket).Put(clockKey, s.age.Save())
 }
 
 // expire removes expired mail and deliveries until it has removed enough copies or
@@ -169,7 +169,7 @@ func (s *Store) acknowledge(ctx context.Context, keys [][]byte, remove func(*txn
 // view calls fn in a read transaction. What fn reads is valid only until it returns. fn must not
 // call view, because replaceFile may be waiting for fn to return. If the file is being opened again after
 // a failed write, view waits for a moment.
-func (s *Store) view(fn func(*bbolt.Tx) error) error {
+func (s *Store) view(fn func(*layered.Tx) error) error {
 	if s.writer.isClosed() {
 		return storage.ErrClosed
 	}
@@ -184,26 +184,21 @@ func (s *Store) view(fn func(*bbolt.Tx) error) error {
 	return err
 }
 
-func (s *Store) viewNow(fn func(*bbolt.Tx) error) error {
+func (s *Store) viewNow(fn func(*layered.Tx) error) error {
 	s.replacing.RLock()
 	defer s.replacing.RUnlock()
 	return guard.Do(func() error {
 		s.first.Touch()
-		return s.db.View(fn)
+		return layered.View(s.db, s.overlay.Load(), fn)
 	})
 }
 
 // tree is a bucket whose pages are checked before bbolt uses them. All writing to the buckets that a compaction copies in
 // steps must go through a tree that txn.tracked has returned.
-type tree = boltfile.Tree
+type tree = layered.Tree
 
-// treeOf returns a bucket at the top of the file. Unlike boltfile.TreeOf it leaves the root page unchecked: each commit
-// writes that anew, and a deposit would check it many times.
-func treeOf(tx *bbolt.Tx, name []byte) tree {
-	t := boltfile.Wrap(tx.Bucket(name))
-	t.Name, t.CanHave = name, canHave
-	return t
-}
+// treeOf returns a bucket at the top of the file.
+func treeOf(tx *layered.Tx, name []byte) tree { return tx.Bucket(name).Checking(canHave) }
 
 // canHave reports whether a key has the length of those in a bucket. No branch says what is in the root of a tree, so
 // the mail would seem to be gone if a page of another tree were there.

@@ -9,9 +9,8 @@ import (
 	"iter"
 	"slices"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 // The bucket copied says which envelopes were copied from another store, and where they are here. It changes
@@ -45,7 +44,7 @@ func (t *Transfer) Copy(ctx context.Context, from storage.Origin, envelopes []st
 }
 
 func (t *txn) copy(from storage.Origin, e storage.ReadEnvelope) error {
-	all, err := t.tx.CreateBucketIfNotExists(copiedBucket)
+	all, err := t.tx.Top().CreateBucketIfNotExists(copiedBucket)
 	if err != nil {
 		return err
 	}
@@ -67,7 +66,7 @@ func (t *txn) copy(from storage.Origin, e storage.ReadEnvelope) error {
 	if err != nil {
 		return err
 	}
-	copied.FillPercent = appendFill
+	copied.Fill(appendFill)
 	if err := copied.Put(position, withSum(position, sequenceKey(sequence))); err != nil {
 		return err
 	}
@@ -89,7 +88,7 @@ func checkCopied(key, b []byte) (err error) {
 }
 
 // copiedFrom returns a tree without a bucket if nothing is being copied from there.
-func copiedFrom(tx *bbolt.Tx, from storage.Origin) tree {
+func copiedFrom(tx *layered.Tx, from storage.Origin) tree {
 	if all := treeOf(tx, copiedBucket); all.Exists() {
 		return all.Bucket(from[:])
 	}
@@ -101,7 +100,7 @@ func copiedFrom(tx *bbolt.Tx, from storage.Origin) tree {
 func (t *Transfer) Copied(ctx context.Context, from storage.Origin) iter.Seq2[storage.CopiedEnvelope, error] {
 	return func(yield func(storage.CopiedEnvelope, error) bool) {
 		position := sequenceKey(0)
-		list(ctx, t.store, yield, func(tx *bbolt.Tx) (storage.CopiedEnvelope, bool, error) {
+		list(ctx, t.store, yield, func(tx *layered.Tx) (storage.CopiedEnvelope, bool, error) {
 			copied := copiedFrom(tx, from)
 			if !copied.Exists() {
 				return storage.CopiedEnvelope{}, false, nil
@@ -121,7 +120,7 @@ func (t *Transfer) Copied(ctx context.Context, from storage.Origin) iter.Seq2[st
 	}
 }
 
-func (t *Transfer) copied(tx *bbolt.Tx, position, mark []byte) (storage.CopiedEnvelope, error) {
+func (t *Transfer) copied(tx *layered.Tx, position, mark []byte) (storage.CopiedEnvelope, error) {
 	e := storage.CopiedEnvelope{Position: sequenceOf(position)}
 	key, err := copiedValue(position, mark)
 	if err != nil {
@@ -197,16 +196,16 @@ func (l *recordLog) update(copied tree, e storage.KeptEnvelope) error {
 // BeginRemoval must be called before mail that was copied is removed at the other store. Otherwise Update would
 // remove it here too.
 func (t *Transfer) BeginRemoval(ctx context.Context, from storage.Origin) error {
-	return t.change(ctx, from, func(all *bbolt.Bucket) error { return all.Bucket(from[:]).Put(removingKey, []byte{1}) })
+	return t.change(ctx, from, func(all tree) error { return all.Bucket(from[:]).Put(removingKey, []byte{1}) })
 }
 
 // EndRemoval forgets which envelopes were copied, once the other store has none of them.
 func (t *Transfer) EndRemoval(ctx context.Context, from storage.Origin) error {
-	return t.change(ctx, from, func(all *bbolt.Bucket) error { return all.DeleteBucket(from[:]) })
+	return t.change(ctx, from, func(all tree) error { return all.DeleteBucket(from[:]) })
 }
 
 // change calls fn if there is a bucket of the origin.
-func (t *Transfer) change(ctx context.Context, from storage.Origin, fn func(all *bbolt.Bucket) error) error {
+func (t *Transfer) change(ctx context.Context, from storage.Origin, fn func(all tree) error) error {
 	return t.store.writer.do(ctx, &task{work: func(t *txn) error {
 		if !copiedFrom(t.tx, from).Exists() {
 			return nil
@@ -218,13 +217,13 @@ func (t *Transfer) change(ctx context.Context, from storage.Origin, fn func(all 
 // forgetCopied deletes the bucket copied when all mail in it has expired. After a failure, the next call tries again.
 func (s *Store) forgetCopied(ctx context.Context) {
 	var forget bool
-	err := s.view(func(tx *bbolt.Tx) error { forget = s.copiedHasExpired(tx); return nil })
+	err := s.view(func(tx *layered.Tx) error { forget = s.copiedHasExpired(tx); return nil })
 	if err == nil && forget {
 		err = s.writer.do(ctx, &task{work: func(t *txn) error {
 			if !s.copiedHasExpired(t.tx) { // more mail was copied meanwhile
 				return nil
 			}
-			return t.tx.DeleteBucket(copiedBucket)
+			return t.tx.Top().DeleteBucket(copiedBucket)
 		}})
 	}
 	if err != nil && ctx.Err() == nil {
@@ -232,7 +231,7 @@ func (s *Store) forgetCopied(ctx context.Context) {
 	}
 }
 
-func (s *Store) copiedHasExpired(tx *bbolt.Tx) bool {
+func (s *Store) copiedHasExpired(tx *layered.Tx) bool {
 	all := treeOf(tx, copiedBucket)
 	if !all.Exists() {
 		return false
@@ -245,7 +244,12 @@ func (s *Store) copiedHasExpired(tx *bbolt.Tx) bool {
 var errCopying = errors.New("mail is being copied here from another store")
 
 // isCopying reports whether mail is being copied from another store.
-func isCopying(tx *bbolt.Tx) bool {
+func isCopying(tx *layered.Tx) bool {
 	all := tx.Bucket(copiedBucket)
-	return all != nil && all.ForEachBucket(func([]byte) error { return errCopying }) != nil
+	return all.Exists() && all.ForEach(func(_, value []byte) error {
+		if value == nil {
+			return errCopying
+		}
+		return nil
+	}) != nil
 }

@@ -10,9 +10,8 @@ import (
 	"iter"
 	"time"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/internal/ids"
 )
 
@@ -33,7 +32,7 @@ func (t *Transfer) Origin(context.Context) (o storage.Origin, err error) {
 func (t *Transfer) Envelopes(ctx context.Context) iter.Seq2[storage.KeptEnvelope, error] {
 	return func(yield func(storage.KeptEnvelope, error) bool) {
 		key, last := sequenceKey(0), uint64(0)
-		list(ctx, t.store, yield, func(tx *bbolt.Tx) (e storage.KeptEnvelope, ok bool, err error) {
+		list(ctx, t.store, yield, func(tx *layered.Tx) (e storage.KeptEnvelope, ok bool, err error) {
 			l := t.store.mailLog(tx, t.store.age.Age())
 			if last == 0 {
 				last = l.records.Sequence()
@@ -86,7 +85,7 @@ func (t *Transfer) Policies(ctx context.Context) iter.Seq2[storage.KeptPolicy, e
 		var key []byte
 		var damage error // the damage in the record with that key
 		pass := func(p storage.KeptPolicy, err error) bool { return yield(p, cmp.Or(err, damage)) }
-		list(ctx, t.store, pass, func(tx *bbolt.Tx) (p storage.KeptPolicy, ok bool, err error) {
+		list(ctx, t.store, pass, func(tx *layered.Tx) (p storage.KeptPolicy, ok bool, err error) {
 			c := policiesOf(tx).Cursor()
 			for k, v := c.Seek(key); k != nil; k, v = c.Next() {
 				if !bytes.Equal(k, key) {
@@ -157,7 +156,7 @@ func originOf(secret []byte) (o storage.Origin) {
 
 // Newest returns the highest positions that an envelope and a delivery have had. A copy of the file has had the same.
 func (t *Transfer) Newest() (envelope, delivery uint64, err error) {
-	err = t.store.view(func(tx *bbolt.Tx) error {
+	err = t.store.view(func(tx *layered.Tx) error {
 		envelope, delivery = treeOf(tx, logBucket).Sequence(), treeOf(tx, hookLogBucket).Sequence()
 		return nil
 	})

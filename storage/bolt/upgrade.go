@@ -4,18 +4,18 @@ import (
 	"errors"
 	"fmt"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 // upgrade gives a file of an older version the present schema, in one commit. It rewrites no
 // record, so the commit is as small for a large file as for an empty one, and needs no free
 // disk space. If there is one home computer now, what is stored for webhooks belongs to it.
-func upgrade(db *bbolt.DB, o storage.Options) error {
+func (s *Store) upgrade() error {
+	o := s.opts.Options
 	var version int
 	var claimed bool
-	err := db.View(func(tx *bbolt.Tx) (err error) {
+	err := s.viewNow(func(tx *layered.Tx) (err error) {
 		if version, err = checkSchema(tx); err != nil {
 			return err
 		}
@@ -29,7 +29,7 @@ func upgrade(db *bbolt.DB, o storage.Options) error {
 	if err != nil || claimed {
 		return err
 	}
-	err = updateHead(db, func(tx *bbolt.Tx) error {
+	err = s.update(func(tx *layered.Tx) error {
 		if err := putSchema(tx); err != nil {
 			return err
 		}
@@ -46,7 +46,7 @@ func upgrade(db *bbolt.DB, o storage.Options) error {
 
 // upgradeComputers counts the deliveries of a version before 5 as the deliveries of one home computer. If there is only
 // one now, it is that one.
-func upgradeComputers(tx *bbolt.Tx, version int, now []storage.Computer) error {
+func upgradeComputers(tx *layered.Tx, version int, now []storage.Computer) error {
 	c, err := readComputers(tx)
 	if err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/internal/changes"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/engineinfo"
 	"github.com/holdmail/holdmail/storage/internal/late"
@@ -63,7 +64,7 @@ func (t *task) answer(err error) {
 
 // writer does all writing to the file, one commit at a time. A caller that finds the writer idle becomes the leader, and
 // commits its task. If others have come meanwhile, a goroutine takes the lead and commits them in batches until
-// none waits, so that many callers share the two syncs of a commit. A waiting caller would be scheduled too late to keep
+// none waits, so that many callers share a sync. A waiting caller would be scheduled too late to keep
 // the disk busy. A caller gets the outcome of its task only after the sync.
 //
 // With Options.DiskTimeout, one goroutine leads for all callers, because a leader cannot leave a disk that hangs.
@@ -85,10 +86,15 @@ type writer struct {
 
 	changes *changes.Set // what commits change while a compaction is running, or nil; used by the leader only
 
+	compacting atomic.Bool // each batch is a commit meanwhile
+	wantsRedo  bool        // the last batch was small, and was committed; used by the leader only
+	redoEnded  time.Time   // when the last redo log has ended; used by the leader only
+	stuck      atomic.Bool // a damaged page keeps the overlay from being committed
+
 	// Number of the last successful commit, or 0 if the file may be another one. Used by the leader only.
 	committed int
 	failed    *failedCommit // the commit that has failed, until the repair ends; used by the leader and then by the repair
-	synced    time.Time     // when the last successful commit since Open ended; used by the leader only
+	synced    time.Time     // when the last successful commit or record since Open ended; used by the leader only
 	freeList  pages.Head    // the head of the list of free pages; zero if the file has none
 	arraySize int64         // the file's size in bytes when adaptFreeList last failed
 
@@ -110,7 +116,7 @@ func newWriter(s *Store, d *diskspace.Space) *writer {
 }
 
 func (w *writer) setCommitted(db *bbolt.DB) error {
-	err := db.View(func(tx *bbolt.Tx) error {
+	err := layered.View(db, nil, func(tx *layered.Tx) error {
 		w.committed = tx.ID()
 		return nil
 	})
@@ -227,6 +233,7 @@ func (w *writer) lead(t *task) {
 		return
 	}
 	w.commit(w.gather(t).tasks)
+	w.createRedo()
 	w.adaptFreeList()
 }
 
@@ -353,6 +360,9 @@ func (w *writer) ready() error {
 	}
 	if w.gone.Load() {
 		return errGone{}
+	}
+	if w.stuck.Load() {
+		return errStuck{}
 	}
 	return w.space.Ready(readyBytes)
 }

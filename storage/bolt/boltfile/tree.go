@@ -64,6 +64,14 @@ func (t Tree) Get(key []byte) []byte {
 	return t.bucket.Get(key)
 }
 
+// Has reports what a key has.
+func (t Tree) Has(key []byte) (value, bucket bool) {
+	if t.Get(key) != nil {
+		return true, false
+	}
+	return false, t.bucket.Bucket(key) != nil
+}
+
 // Bucket returns a bucket in t, without CanHave and WillChange. It may not exist.
 func (t Tree) Bucket(key []byte) Tree {
 	t.leafOf(key)
@@ -106,14 +114,19 @@ func (t Tree) DeleteBucket(key []byte) error {
 }
 
 func (t Tree) willChange(key []byte) {
+	t.CheckChange(key)
+	if t.WillChange != nil {
+		t.WillChange(t.Name, key)
+	}
+}
+
+// CheckChange panics if a page is damaged that bbolt may need to put or delete a key.
+func (t Tree) CheckChange(key []byte) {
 	t.leafOf(key)
 	if root := pages.ID(t.Root()); root != 0 {
 		if err := pages.CheckNeighbours(mapped(t.Tx()), root, key); err != nil {
 			panic(err)
 		}
-	}
-	if t.WillChange != nil {
-		t.WillChange(t.Name, key)
 	}
 }
 

@@ -27,9 +27,10 @@ type ID uint64
 
 // File is a bbolt file.
 type File struct {
-	r     io.ReaderAt
-	count ID       // pages in the file
-	seen  []uint64 // a bit for each page that Walk has read
+	r       io.ReaderAt
+	count   ID       // pages in the file
+	seen    []uint64 // a bit for each page that Walk has read
+	skipped ID       // the page whose overflow is not read, or 0
 }
 
 // Open returns the file in r, which has size bytes. Walk needs a 32,768th of that as memory.
@@ -37,6 +38,9 @@ func Open(r io.ReaderAt, size int64) *File {
 	count := ID(size / Size)
 	return &File{r: r, count: count}
 }
+
+// SkipValue makes f read only the first page of a bucket that has one large value. The rest of the value reads as zeros.
+func (f *File) SkipValue(t Tree) { f.skipped = t.root }
 
 // State is the content of the file after one commit. bbolt keeps two: the last, and the one before.
 type State struct {

@@ -70,6 +70,9 @@ func (f *File) readRun(id ID) (b []byte, flags uint16, err error) {
 		return nil, 0, fmt.Errorf("page %d is too long: %w", id, storage.ErrDamaged)
 	case overflow > 0:
 		b = append(b, make([]byte, overflow*Size)...)
+		if id == f.skipped {
+			break
+		}
 		if err := f.readAt(b[Size:], id+1); err != nil {
 			return nil, 0, err
 		}

@@ -9,6 +9,7 @@ import (
 	"sort"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/overlay"
 )
 
 // Tree is a bucket: a tree of pages with sorted keys.
@@ -16,6 +17,7 @@ type Tree struct {
 	Sequence uint64
 	root     ID
 	inline   []byte // a leaf inside the value of another page; nil if there is a root
+	changes  *overlay.Layer
 }
 
 // maxDepth is how many branches are above a leaf at most. bbolt has more than one key in each.
@@ -25,7 +27,7 @@ const maxDepth = 64
 func At(root ID) Tree { return Tree{root: root} }
 
 // Missing reports whether t is the zero Tree.
-func (t Tree) Missing() bool { return t.root == 0 && t.inline == nil }
+func (t Tree) Missing() bool { return t.root == 0 && t.inline == nil && t.changes == nil }
 
 // Visitor receives what Walk finds. An error of its functions ends the walk.
 type Visitor struct {
@@ -38,6 +40,9 @@ type Visitor struct {
 
 // Walk reads a tree. It does not enter the buckets in it.
 func (f *File) Walk(ctx context.Context, t Tree, v Visitor) error {
+	if t.changes != nil {
+		return f.walkChanged(ctx, t, v)
+	}
 	if t.inline != nil {
 		p, err := decodePage(t.inline)
 		if err != nil || !p.leaf {
@@ -121,6 +126,13 @@ func (p page) elements(v Visitor) error {
 // storage.ErrDamaged if a page on the way is damaged. Behind is then the first key after the damaged part, or
 // nil if there is none.
 func (f *File) Find(t Tree, key []byte) (e Element, ok bool, behind []byte, err error) {
+	if item := t.changes.Find(key); item != nil {
+		e, ok = f.findChanged(t, item)
+		return e, ok, nil, nil
+	}
+	if t.changes.IsNew() {
+		return e, false, nil, nil
+	}
 	p, err := page{}, error(nil)
 	if t.inline != nil {
 		p, err = decodePage(t.inline)

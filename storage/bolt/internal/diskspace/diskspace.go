@@ -252,11 +252,10 @@ const (
 	aheadBytes = 256 << 10
 )
 
-// WriteAhead writes zeros behind the pages that tx has, if the file fills in small steps. The first write to an allocated
+// WriteAhead writes zeros behind the used bytes of a transaction, if the file fills in small steps. The first write to an allocated
 // block makes the file system sync its own records too, and one commit then pays that for many. It must be called
-// before the commit of tx, which syncs the zeros.
-func (d *Space) WriteAhead(tx *bbolt.Tx) error {
-	used := tx.Size()
+// before the commit, which syncs the zeros.
+func (d *Space) WriteAhead(used int64) error {
 	step := used - d.lastUsed
 	d.lastUsed = used
 	if step <= 0 || step > smallStep || d.zeroed >= used+smallStep || d.CheckDisk(aheadBytes) != nil {

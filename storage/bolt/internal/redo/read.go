@@ -1,0 +1,106 @@
+package redo
+
+import (
+	"context"
+	"io"
+	"slices"
+)
+
+// Contents is what a log has after one commit.
+type Contents struct {
+	Commit  uint64
+	Records [][]byte // those that are whole, in their order
+	Lost    bool     // another one was written to its end, or may have been, and is damaged
+}
+
+// Read returns the records that follow a commit, or those of a later commit if the log has any. What the disk cannot
+// deliver counts as damaged. With a nil secret, the checksums are ignored.
+func Read(f io.ReaderAt, p Place, secret []byte, commit uint64) Contents {
+	log := readSectors(f, p, secret)
+	for _, s := range log {
+		commit = max(commit, s.record.commit)
+	}
+	c := Contents{Commit: commit}
+	end, torn := 0, false // of the last record
+	for i, s := range log {
+		if i < end || s.record.bytes == 0 || s.record.commit != commit {
+			continue
+		}
+		// A record is begun only when all before it are on the disk.
+		c.Lost = c.Lost || torn || s.record.first != end
+		own := log[s.record.first:s.record.end()]
+		content, whole := join(own, s.record)
+		end, torn = s.record.end(), !whole && slices.ContainsFunc(own, func(o sector) bool { return o.whole && o.record != s.record })
+		if whole {
+			c.Records = append(c.Records, content)
+		}
+		c.Lost = c.Lost || !whole && !torn
+	}
+	if !torn && end < len(log) { // only a whole sector shows that the next block has no record
+		c.Lost = c.Lost || !slices.ContainsFunc(log[end:][:blockSectors], func(s sector) bool { return s.whole })
+	}
+	return c
+}
+
+// sector is a sector that was read. It is zero unless it is whole.
+type sector struct {
+	whole  bool
+	record record
+	part   []byte
+}
+
+func readSectors(f io.ReaderAt, p Place, secret []byte) []sector {
+	sum, log := newSummer(secret), make([]sector, p.Bytes/sectorBytes)
+	for first := 0; first < len(log); first += blockSectors {
+		block := readBlock(f, p.Offset+int64(first)*sectorBytes, make([]byte, BlockBytes))
+		for i := first; i < first+blockSectors; i++ {
+			b := block[(i-first)*sectorBytes:][:sectorBytes]
+			h, ok := parseHead(b)
+			isInPlace := ok && h.log == p.ID && h.sectors == len(log) && h.index == i
+			if isInPlace && (secret == nil || sum.isRight(b)) {
+				log[i] = sector{true, h.record, b[headBytes:][:partBytes]}
+			}
+		}
+	}
+	return log
+}
+
+// readBlock fills a block, with zeros for what cannot be read.
+func readBlock(f io.ReaderAt, offset int64, block []byte) []byte {
+	n, _ := f.ReadAt(block, offset)
+	clear(block[n:])
+	return block
+}
+
+// join returns the content of a record. The sectors that only fill its last block do not matter.
+func join(own []sector, r record) (content []byte, whole bool) {
+	for _, s := range own[:(r.bytes+partBytes-1)/partBytes] {
+		if s.record != r {
+			return nil, false
+		}
+		content = append(content, s.part...)
+	}
+	return content[:r.bytes], true
+}
+
+// maxFound limits the result of Find.
+const maxFound = 1024
+
+// Find searches a file for logs, and for what is left of earlier ones. Anybody's bytes may look like a log, until Read has
+// checked them.
+func Find(ctx context.Context, f io.ReaderAt, size int64) (found []Place, err error) {
+	block := make([]byte, BlockBytes)
+	for offset := int64(0); offset < size && len(found) < maxFound; offset += BlockBytes {
+		if ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
+		for b := range slices.Chunk(readBlock(f, offset, block), sectorBytes) {
+			h, ok := parseHead(b)
+			p := Place{h.log, offset - int64(h.index/blockSectors)*BlockBytes, h.sectors * sectorBytes}
+			if ok && p.Offset >= 0 && !slices.Contains(found, p) {
+				found = append(found, p)
+			}
+		}
+	}
+	return found, nil
+}
