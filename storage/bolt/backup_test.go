@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 )
@@ -172,7 +173,7 @@ func TestNoTransactionOfACopyIsLong(t *testing.T) {
 	}
 	var copied []int64 // the bytes that each transaction has copied
 	c := copier{space: s.writer.space, progress: noProgress}
-	c.from = func(fn func(*bbolt.Tx) error) error {
+	c.from = func(fn func(*layered.Tx) error) error {
 		before := c.copiedBytes
 		defer func() { copied = append(copied, c.copiedBytes-before) }()
 		return s.view(fn)
@@ -205,7 +206,7 @@ func TestMailThatIsRemovedDuringACopyIsNotInIt(t *testing.T) {
 	removed := slices.Concat(s.mustAdd(t, []byte("small"), "ann"), s.mustAdd(t, make([]byte, 100_000), "ann"))
 	c := copier{space: s.writer.space, progress: noProgress}
 	remove := sync.OnceFunc(func() { s.mustRemove(t, "ann", removed) })
-	c.from = func(fn func(*bbolt.Tx) error) error {
+	c.from = func(fn func(*layered.Tx) error) error {
 		if c.copiedBytes > 0 {
 			remove()
 		}
@@ -230,15 +231,18 @@ func TestAStoreWithADamagedSecretIsNotCopiedButCanBeReplaced(t *testing.T) {
 }
 
 func TestAStepThatEndsAtARemovedKeyContinuesThere(t *testing.T) {
+	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
+	must(t, s.Rows().Change(t.Context(), storage.RowChange{Set: []storage.Row{{Key: "stays", Value: []byte{1}}}}))
 	changeStore(t, nil, func(tx *bbolt.Tx) error {
-		from, errFrom := tx.CreateBucket([]byte("from"))
-		to, errTo := tx.CreateBucket([]byte("to"))
-		must(t, errors.Join(errFrom, errTo))
-		must(t, errors.Join(from.Put([]byte("stays"), []byte{1}), to.Put([]byte("removed"), []byte{1})))
-		next, err := new(copier).copyTree(to, from)
-		if string(next) != "removed" {
-			t.Errorf("the next step begins at %q, want the removed key", next)
-		}
-		return err
+		to, err := tx.CreateBucket([]byte("to"))
+		must(t, err)
+		must(t, to.Put([]byte("removed"), []byte{1}))
+		return s.view(func(from *layered.Tx) error {
+			next, err := new(copier).copyTree(to, rowsOf(from))
+			if string(next) != "removed" {
+				t.Errorf("the next step begins at %q, want the removed key", next)
+			}
+			return err
+		})
 	})
 }

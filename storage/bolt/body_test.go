@@ -51,7 +51,7 @@ func TestAChangedBodyIsNeitherDeliveredNorSalvaged(t *testing.T) {
 // file stays closed in order. ok is false behind the end of the value.
 func flip(t *testing.T, raw []byte, k kind, key []byte, at int) (_ []byte, ok bool) {
 	raw = changeStore(t, raw, func(tx *bbolt.Tx) error {
-		in, first, value := firstValue(k.path.find(tx))
+		in, first, value := firstValue(k.path.inCopy(tx))
 		if key != nil {
 			first, value = key, in.Get(key)
 		}

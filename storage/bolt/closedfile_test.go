@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 func TestIsEmptyReadsEveryVersionAndChangesNothing(t *testing.T) {
@@ -37,7 +39,7 @@ func forgetTotals(t *testing.T, path string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = updateHead(db, func(tx *bbolt.Tx) error {
+	err = updateHead(db, func(tx *layered.Tx) error {
 		return errors.Join(tx.Bucket(headBucket).Delete(totalsKey), tx.Bucket(headBucket).Delete(hookTotalsKey))
 	})
 	if err := errors.Join(err, db.Close()); err != nil {

@@ -7,9 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/clock"
 )
 
@@ -34,7 +33,7 @@ func countListed(t *testing.T, s *Store) (n int) {
 
 func lastCommit(t *testing.T, s *Store) (id int) {
 	t.Helper()
-	must(t, s.view(func(tx *bbolt.Tx) error { id = tx.ID(); return nil }))
+	must(t, s.view(func(tx *layered.Tx) error { id = tx.ID(); return nil }))
 	return id
 }
 

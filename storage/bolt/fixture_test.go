@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/internal/ids"
 	"github.com/holdmail/holdmail/storage/internal/sparsetest"
@@ -31,7 +32,7 @@ func newFixture(t *testing.T, path string) *Store {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = updateHead(db, func(tx *bbolt.Tx) error {
+	err = updateHead(db, func(tx *layered.Tx) error {
 		return tx.Bucket(headBucket).Put(secretKey, bytes.Repeat([]byte("s"), ids.SecretBytes))
 	})
 	if err != nil || db.Close() != nil {

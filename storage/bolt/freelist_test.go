@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/filelock"
 )
@@ -132,7 +133,7 @@ func TestDamagedPageDoesNotStopTheChangeOfTheFreeList(t *testing.T) {
 	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
 	s.mustAdd(t, make([]byte, 10_000), "cid")
 	s.mustAdd(t, []byte("hello"), "ann")
-	must(t, s.view(func(tx *bbolt.Tx) error {
+	must(t, s.view(func(tx *layered.Tx) error {
 		body := tx.Bucket(logBucket).Bucket(bodyKey(sequenceKey(1))).Root()
 		_, err := s.writer.space.File().WriteAt(bytes.Repeat([]byte{0xff}, pageBytes), int64(body)*pageBytes)
 		return err
@@ -249,7 +250,7 @@ func TestStoreRecoversIfTheListOfFreePagesCannotBeWritten(t *testing.T) {
 	must(t, err)
 	var errDup error
 	must(t, s.add(t.Context(), d.task(func(t *txn) error {
-		t.tx.OnCommit(func() { errDup = unix.Dup3(int(readOnly.Fd()), int(s.dbFile.Fd()), unix.O_CLOEXEC) })
+		t.tx.OnDurable(func() { errDup = unix.Dup3(int(readOnly.Fd()), int(s.dbFile.Fd()), unix.O_CLOEXEC) })
 		return t.deposit(d)
 	})))
 	must(t, errDup)

@@ -46,7 +46,7 @@ func (s *timedStore) write(bytes int) time.Duration {
 	err := s.writer.do(s.t.Context(), &task{bytes: bytes, work: func(t *txn) error {
 		if s.last != t {
 			s.last = t
-			t.tx.OnCommit(func() { time.Sleep(s.takes) })
+			t.tx.OnDurable(func() { time.Sleep(s.takes) })
 		}
 		return t.tx.Bucket(headBucket).Put(clockKey, s.age.Save())
 	}})

@@ -201,7 +201,7 @@ func TestAChangeToANoteIsListedWhenReadersSeeIt(t *testing.T) {
 	version := s.changesSince(t, "").Version
 	var unseen, seen storage.NoteChanges
 	err := s.writer.do(t.Context(), &task{work: func(x *txn) error {
-		x.tx.OnCommit(func() { seen = s.changesSince(t, version) }) // runs before the store's own function
+		x.tx.OnDurable(func() { seen = s.changesSince(t, version) }) // runs before the store's own function
 		err := remove(x)
 		unseen = s.changesSince(t, version)
 		return err

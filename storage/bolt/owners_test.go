@@ -6,13 +6,13 @@ import (
 	"testing"
 	"time"
 
-	"go.etcd.io/bbolt"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 // withKnownOwners calls f in a transaction. The function record reports whether an owner is remembered after a removal.
 func withKnownOwners(t *testing.T, f func(r *knownOwners, record func(name string, from share) bool)) {
 	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
-	err := s.db.Update(func(tx *bbolt.Tx) error {
+	err := layered.Update(s.db, func(tx *layered.Tx) error {
 		r := &knownOwners{treeOf(tx, ownerBucket), time.Hour, &ownerCounts{}}
 		f(r, func(name string, from share) bool {
 			if err := r.removed(ownerOf(name), from); err != nil {

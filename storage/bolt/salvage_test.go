@@ -302,7 +302,7 @@ func TestRandomDamageOfARunningStore(t *testing.T) {
 // pagesInUse returns the branches and leaves that are not free.
 func pagesInUse(t *testing.T, s *Store) (ids []int) {
 	t.Helper()
-	err := s.view(func(tx *bbolt.Tx) error {
+	err := s.db.View(func(tx *bbolt.Tx) error {
 		for id := 2; ; id++ {
 			p, err := tx.Page(id)
 			if p == nil || err != nil {

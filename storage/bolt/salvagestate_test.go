@@ -14,10 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/clock"
 )
 
@@ -200,7 +199,7 @@ func TestACopyOrACompactionOfAStoreInUseGivesTheVerdict(t *testing.T) {
 	path := newStoreFile(t, true)
 	s := mustOpen(t, path, smallOptions())
 	var root int
-	must(t, s.view(func(tx *bbolt.Tx) error { root = int(tx.Bucket(logBucket).Root()); return nil }))
+	must(t, s.view(func(tx *layered.Tx) error { root = int(tx.Bucket(logBucket).Root()); return nil }))
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	must(t, err)
 	defer f.Close()

@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 	"github.com/holdmail/holdmail/storage/table"
@@ -98,7 +99,7 @@ func firstValue(b *bbolt.Bucket) (in *bbolt.Bucket, key, value []byte) {
 // cutValue returns the file with the first value of a kind cut short.
 func cutValue(t *testing.T, raw []byte, k kind) []byte {
 	return changeStore(t, raw, func(tx *bbolt.Tx) error {
-		in, key, value := firstValue(k.path.find(tx))
+		in, key, value := firstValue(k.path.inCopy(tx))
 		return in.Put(key, bytes.Clone(value[:3]))
 	})
 }
@@ -111,7 +112,7 @@ func zeroRoot(t *testing.T, raw []byte, path bucketPath) []byte {
 	defer db.Close()
 	raw = bytes.Clone(raw)
 	must(t, db.View(func(tx *bbolt.Tx) error {
-		page := path.find(tx).Root()
+		page := path.inCopy(tx).Root()
 		if bytes.Equal(path[0], headBucket) {
 			page = tx.Cursor().Bucket().Root()
 		}
@@ -207,7 +208,7 @@ func TestCheckFindsAPageOfAnyKindThatIsLostLater(t *testing.T) {
 			continue
 		}
 		s := mustOpen(t, writeStore(t, raw), everyKindOptions())
-		must(t, s.view(func(tx *bbolt.Tx) error {
+		must(t, s.view(func(tx *layered.Tx) error {
 			_, err := s.writer.space.File().WriteAt(make([]byte, pageBytes), int64(k.path.find(tx).Root())*pageBytes)
 			return err
 		}))
@@ -267,9 +268,11 @@ func wantKinds(t *testing.T, path bucketPath, b *bbolt.Bucket) error {
 }
 
 func TestSalvageRefusesANewerVersion(t *testing.T) {
-	path := writeStore(t, changeStore(t, newEveryKind(t, 1), func(tx *bbolt.Tx) error {
-		return errors.Join(tx.Bucket(headBucket).Put(schemaKey, []byte("1000")), sumHead(tx))
-	}))
+	path := writeStore(t, newEveryKind(t, 1))
+	db, err := bbolt.Open(path, 0o600, boltOptions())
+	must(t, err)
+	err = updateHead(db, func(tx *layered.Tx) error { return tx.Bucket(headBucket).Put(schemaKey, []byte("1000")) })
+	must(t, errors.Join(err, db.Close()))
 	if _, err := Salvage(t.Context(), path, path+".new", smallOptions(), func(string) {}); !errors.Is(err, errNewer) {
 		t.Errorf("Salvage = %v, want %v", err, errNewer)
 	}

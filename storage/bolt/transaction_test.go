@@ -22,7 +22,7 @@ func TestWhateverATaskWritesIsCommitted(t *testing.T) {
 		{"deleting", func(t *txn) error { return rowsOf(t.tx).Delete(key) }, 1},
 		{"a sequence", func(t *txn) error { return t.mail.records.SetSequence(9) }, 1},
 		{"a new bucket", func(t *txn) error { return bucketPath{key}.create(t.tx) }, 1},
-		{"deleting a bucket", func(t *txn) error { return t.tx.DeleteBucket(key) }, 1},
+		{"deleting a bucket", func(t *txn) error { return t.tx.Top().DeleteBucket(key) }, 1},
 	} {
 		before := transaction(t, s.db)
 		must(t, s.writer.do(t.Context(), &task{work: tt.work}))

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/clock"
 )
 
@@ -32,8 +33,8 @@ func TestTheListOfCopiedMailGoesOnceThatHasExpired(t *testing.T) {
 			t.Fatal(err)
 		}
 		s = mustOpen(t, path, o)
-		err := s.view(func(tx *bbolt.Tx) error {
-			if got := tx.Bucket(copiedBucket) != nil; got != want {
+		err := s.view(func(tx *layered.Tx) error {
+			if got := tx.Bucket(copiedBucket).Exists(); got != want {
 				t.Errorf("the list exists: %v; want %v", got, want)
 			}
 			return nil
@@ -151,7 +152,7 @@ func TestTheListOfCopiedMailStaysIfACopyComesBeforeItsRemoval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, s := t.Context(), mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
 		write := func(work func(*txn) error) { must(t, s.writer.do(ctx, &task{work: work})) }
-		write(func(t *txn) error { _, err := t.tx.CreateBucket(copiedBucket); return err }) // an empty list has expired
+		write(func(t *txn) error { _, err := t.tx.Top().CreateBucket(copiedBucket); return err }) // an empty list has expired
 		queued := make(chan struct{})
 		var calls sync.WaitGroup
 		for _, call := range []func(){
@@ -164,7 +165,7 @@ func TestTheListOfCopiedMailStaysIfACopyComesBeforeItsRemoval(t *testing.T) {
 		}
 		close(queued)
 		calls.Wait()
-		must(t, s.view(func(tx *bbolt.Tx) error {
+		must(t, s.view(func(tx *layered.Tx) error {
 			if !copiedFrom(tx, otherStore()).Exists() {
 				t.Error("the list is gone, so a second run would copy the envelope again")
 			}

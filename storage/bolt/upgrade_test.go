@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 )
@@ -131,6 +132,11 @@ func TestOpenVersion2(t *testing.T) {
 	}
 }
 
+// upgradeFile does the upgrade, and nothing else of Open.
+func upgradeFile(db *bbolt.DB, o storage.Options) error {
+	return (&Store{db: db, opts: Options{Options: o}}).upgrade()
+}
+
 // A crash during an upgrade must leave the old version or the new one.
 func TestUpgradeIsOneCommit(t *testing.T) {
 	for version := 1; version < schemaVersion; version++ {
@@ -142,7 +148,7 @@ func TestUpgradeIsOneCommit(t *testing.T) {
 		defer db.Close()
 		before := transaction(t, db)
 		for range 2 { // the second call does nothing
-			if err := upgrade(db, smallOptions().Options); err != nil {
+			if err := upgradeFile(db, smallOptions().Options); err != nil {
 				t.Fatal(err)
 			}
 			if n := transaction(t, db) - before; n != 1 {
@@ -160,7 +166,7 @@ func TestUpgradeFromVersion3KeepsTheStateOfTheLogs(t *testing.T) {
 	}
 	defer db.Close()
 	states := func() (mail, hooks logState) {
-		err := db.View(func(tx *bbolt.Tx) (err error) {
+		err := layered.View(db, nil, func(tx *layered.Tx) (err error) {
 			if mail, err = readState(tx, totalsKey); err == nil {
 				hooks, err = readState(tx, hookTotalsKey)
 			}
@@ -174,7 +180,7 @@ func TestUpgradeFromVersion3KeepsTheStateOfTheLogs(t *testing.T) {
 	mail, hooks := states()
 	o := smallOptions().Options
 	o.MessageTTL, o.HookTTL = 1234*time.Hour, 1234*time.Hour
-	if err := upgrade(db, o); err != nil {
+	if err := upgradeFile(db, o); err != nil {
 		t.Fatal(err)
 	}
 	if m, h := states(); m != mail || h != hooks {

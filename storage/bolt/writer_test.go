@@ -30,7 +30,7 @@ func (s *Store) addSlowly(t *testing.T, body []byte, delay time.Duration) error 
 		return err
 	}
 	return s.add(t.Context(), d.task(func(t *txn) error {
-		t.tx.OnCommit(func() { time.Sleep(delay) })
+		t.tx.OnDurable(func() { time.Sleep(delay) })
 		return t.deposit(d)
 	}))
 }
@@ -154,7 +154,7 @@ func depositLate(t *testing.T, s *Store, committed func()) lateDeposit {
 	late := lateDeposit{outcome: make(chan error, 1)}
 	_, late.answer = storage.FollowThrough(ctx, func(ctx context.Context) (struct{}, error) {
 		err := s.add(ctx, d.task(func(t *txn) error {
-			t.tx.OnCommit(committed)
+			t.tx.OnDurable(committed)
 			return t.deposit(d)
 		}))
 		late.outcome <- err
