@@ -33,7 +33,7 @@ func (s *Store) Copy(ctx context.Context, progress func(copied int64)) (*os.File
 		return nil, fmt.Errorf("copying the store: %w", err)
 	}
 	defer end()
-	if err := s.Lost(); err != nil { // no restore would accept the copy
+	if err := s.view(checkNothingLost); err != nil { // no restore would accept the copy
 		return nil, fmt.Errorf("copying the store: %w", judge(ctx, s.path, boltfile.Store, err))
 	}
 	c := copier{from: s.view, space: s.writer.space, progress: progress, streamed: s.mustStream(), clock: func() []byte {

@@ -125,9 +125,6 @@ func checkNothingLost(tx *layered.Tx) error {
 	return nil
 }
 
-// Lost returns an error that wraps storage.ErrDamaged if changes that the store had confirmed were missing after a crash.
-func (s *Store) Lost() error { return s.view(checkNothingLost) }
-
 // withoutRedo changes the values of a head to those of a file without the log. It reports whether they were others.
 func withoutRedo(head map[string][]byte) bool {
 	if !bytes.Equal(head[string(schemaKey)], strconv.AppendInt(nil, redoVersion, 10)) {
