@@ -3,9 +3,12 @@
 package e2e
 
 import (
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/tests/e2e/internal/faultdisk"
 )
@@ -57,21 +60,26 @@ const (
 	largeMail = 10 * usualMail // A large store begins with this many.
 )
 
-// largeStores has the database that each program has made with largeStore. All rounds begin with a copy.
+// largeStores has the database that each program has made. All rounds begin with a copy.
 type largeStores map[string][]byte
 
-// under returns a measurement that runs m on large stores.
+// under returns a measurement that runs m on the result of largeStore.
 func (l largeStores) under(m measurement) measurement {
 	return func(t *testing.T, sides [2]side) [2]figure {
-		for _, s := range sides {
-			if l[s.program] == nil {
-				l[s.program] = largeStore(t, s.program)
-			}
-			if err := os.WriteFile(filepath.Join(s.disk.dir, "holdmail.db"), l[s.program], 0o600); err != nil {
-				t.Fatal(err)
-			}
-		}
+		l.copyTo(t, sides, largeStore)
 		return m(t, sides)
+	}
+}
+
+// copyTo gives each side its database. It calls create once for each program.
+func (l largeStores) copyTo(t *testing.T, sides [2]side, create func(t *testing.T, program string) []byte) {
+	for _, s := range sides {
+		if l[s.program] == nil {
+			l[s.program] = create(t, s.program)
+		}
+		if err := os.WriteFile(filepath.Join(s.disk.dir, "holdmail.db"), l[s.program], 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
 
@@ -88,10 +96,54 @@ func largeStore(t *testing.T, program string) []byte {
 		}
 		return err
 	})
+	return stoppedDatabase(t, r)
+}
+
+// stoppedDatabase stops a relay, and returns its file.
+func stoppedDatabase(t *testing.T, r *relay) []byte {
 	r.stop(t)
 	database, err := os.ReadFile(filepath.Join(r.Dir, "holdmail.db"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return database
+}
+
+// manyMailboxes is the number of mailboxes in a crowdedStore.
+const manyMailboxes = 5000
+
+// crowdedStore has two envelopes in each of manyMailboxes. Deposits to random owners change leaves all over its file.
+type crowdedStore struct {
+	mail   *mailing
+	stores largeStores
+}
+
+func (s *crowdedStore) create(t *testing.T, program string) []byte {
+	r := newSide(t, program, onFile).start(t, wide()...)
+	share(t, r.connections(t, backlogSenders), 2*manyMailboxes, s.mail.deposit)
+	return stoppedDatabase(t, r)
+}
+
+// longestWait measures the slowest of n deposits of 1 KiB to random owners, in milliseconds.
+func (s *crowdedStore) longestWait(conns, n int) measurement {
+	return func(t *testing.T, sides [2]side) (figures [2]figure) {
+		if s.mail == nil {
+			s.mail, s.stores = newMailing(t, 1<<10, manyMailboxes), largeStores{}
+		}
+		s.stores.copyTo(t, sides, s.create)
+		owners := rand.New(rand.NewPCG(seed(), 0)).Perm(manyMailboxes)
+		for which, side := range sides {
+			connections, waits := side.start(t, wide()...).connections(t, conns), make([]time.Duration, n)
+			side.disk.measure(t, &figures[which].written, func() {
+				share(t, connections, n, func(c *connection, i int) error {
+					start := time.Now()
+					err := s.mail.deposit(c, 2*manyMailboxes+owners[i])
+					waits[i] = time.Since(start)
+					return err
+				})
+			})
+			figures[which].value, figures[which].messages = slices.Max(waits).Seconds()*1000, n
+		}
+		return figures
+	}
 }

@@ -78,9 +78,12 @@ func rates() []comparison {
 // costs returns the rows where less is better.
 func costs() []comparison {
 	command := func(m measurement) map[string]measurement { return map[string]measurement{ofCommands: m} }
+	crowded := &crowdedStore{}
 	return []comparison{
 		{"memory when idle, MiB", map[string]measurement{onFile: idleMemory}},
 		{"lone webhooks, ms until the program", map[string]measurement{onFile: loneDelay(100), onCard: loneDelay(20)}},
+		{"longest wait of a sender, 5,000 mailboxes, one connection, ms", map[string]measurement{onCard: crowded.longestWait(1, 300)}},
+		{"longest wait of a sender, 5,000 mailboxes, 16 connections, ms", map[string]measurement{onCard: crowded.longestWait(16, 800)}},
 		{"live webhooks, 16 senders, KB that pull writes", map[string]measurement{onFile: liveWrites(16, 2000), onCard: liveWrites(16, 320)}},
 		{"live webhooks, one sender, KB that pull writes", map[string]measurement{onFile: liveWrites(1, 500), onCard: liveWrites(1, 60)}},
 		{"live webhooks, 16 senders, µs of pull's processor time", map[string]measurement{onFile: liveCost(16, 2000, microseconds)}},
