@@ -39,11 +39,12 @@ func save(t testing.TB, f *os.File, err error) string {
 // The fixture has every kind of record.
 func TestACopyHasEverythingButChallengesAndWhatIsValidOnlyInAClosedFile(t *testing.T) {
 	closed := filepath.Join(t.TempDir(), "holdmail.db")
-	crashed := writeFixture(t, closed)
-	for _, path := range []string{closed, crashed} {
+	crashed := writeFixture(t, closed, OptionsWithoutLog(smallOptions()))
+	crashedWithLog := writeFixture(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
+	for path, withoutLog := range map[string]string{closed: closed, crashed: crashed, crashedWithLog: crashed} {
 		f, err := CopyFile(t.Context(), path, noProgress)
 		backup := save(t, f, err)
-		want := slices.DeleteFunc(content(t, path), func(line string) bool {
+		want := slices.DeleteFunc(content(t, withoutLog), func(line string) bool {
 			return strings.HasPrefix(line, "challenges") || strings.HasPrefix(line, "shares") || strings.Contains(line, `"closed"`)
 		})
 		if got := content(t, backup); !slices.Equal(got, want) {

@@ -179,10 +179,16 @@ func TestADamagedClockExpiresNoMail(t *testing.T) {
 }
 
 func TestACommitDoesNotHideADamagedHead(t *testing.T) {
-	s := mustOpenCopy(t, newEveryKind(t, 1))
-	defer s.Close()
-	must(t, s.db.Update(func(tx *bbolt.Tx) error { return tx.Bucket(headBucket).Put(secretKey, make([]byte, ids.SecretBytes)) }))
+	bothWays(t, testACommitDoesNotHideADamagedHead)
+}
+
+func testACommitDoesNotHideADamagedHead(t *testing.T, o Options) {
+	o.Clock = everyKindOptions().Clock
+	s := mustOpen(t, writeStore(t, newEveryKind(t, 1)), o)
+	s.beginOverlay(t)
+	s.changePages(t, func(tx *bbolt.Tx) error { return tx.Bucket(headBucket).Put(secretKey, make([]byte, ids.SecretBytes)) })
 	s.mustAdd(t, []byte("new"), "ann")
+	s.wantOverlay(t)
 	if _, damaged := mustCheck(t, s); len(damaged) != 1 {
 		t.Errorf("Check finds %q, want the head", damaged)
 	}

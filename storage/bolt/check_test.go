@@ -66,9 +66,7 @@ func TestCheckFindsEachDamage(t *testing.T) {
 			if _, damaged := mustCheck(t, s); len(damaged) > 0 {
 				t.Fatalf("before the damage: %q", damaged)
 			}
-			if err := s.db.Update(tt.damage); err != nil {
-				t.Fatal(err)
-			}
+			s.changePages(t, tt.damage)
 			_, damaged := mustCheck(t, s)
 			if !strings.Contains(strings.Join(damaged, "\n"), tt.want) {
 				t.Errorf("Check found %q; want %q", damaged, tt.want)

@@ -122,6 +122,7 @@ func TestACrashWhileTheFileIsReplacedLeavesTheStore(t *testing.T) {
 	o.compacted = func(_, _ *bbolt.DB) { before = copyFolder(t, path) }
 	s := mustOpen(t, path, o)
 	s.mustAdd(t, []byte("mail"), "ann")
+	s.beginOverlay(t)
 	mustCompact(t, s)
 	s.mustAdd(t, []byte("more"), "ann")
 	for _, tt := range []struct {

@@ -23,20 +23,18 @@ import (
 
 // A record that cannot be decoded must cost no other record: the mail behind it is listed, other
 // mail expires, and deposits are kept.
-func TestDamagedRecordAffectsNoOther(t *testing.T) {
-	o := smallOptions()
+func TestDamagedRecordAffectsNoOther(t *testing.T) { bothWays(t, testDamagedRecordAffectsNoOther) }
+
+func testDamagedRecordAffectsNoOther(t *testing.T, o Options) {
 	c := clock.NewFake(time.Now())
 	o.Clock = c
 	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
 	for _, text := range []string{"damaged", "first", "second"} {
 		s.mustAdd(t, []byte(text), "ann")
 	}
-	err := s.db.Update(func(tx *bbolt.Tx) error {
+	s.changePages(t, func(tx *bbolt.Tx) error {
 		return tx.Bucket(logBucket).Put(sequenceKey(1), make([]byte, 30))
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	var got []string
 	for m, err := range s.Mailbox().List(t.Context(), "ann", "") {
 		if err != nil {
@@ -64,7 +62,10 @@ func TestDamagedRecordAffectsNoOther(t *testing.T) {
 // A damaged record in the index of expiries would otherwise be the first to expire for ever, and every
 // deposit would fail.
 func TestDamagedRecordWithItsOwnTTLAffectsNoOther(t *testing.T) {
-	o := smallOptions()
+	bothWays(t, testDamagedRecordWithItsOwnTTLAffectsNoOther)
+}
+
+func testDamagedRecordWithItsOwnTTLAffectsNoOther(t *testing.T, o Options) {
 	c := clock.NewFake(time.Now())
 	o.Clock = c
 	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
@@ -74,13 +75,10 @@ func TestDamagedRecordWithItsOwnTTLAffectsNoOther(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	err := s.db.Update(func(tx *bbolt.Tx) error {
+	s.changePages(t, func(tx *bbolt.Tx) error {
 		log := tx.Bucket(logBucket)
 		return errors.Join(log.Put(sequenceKey(1), make([]byte, 30)), log.Delete(sequenceKey(2)))
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	c.Advance(time.Minute)
 	s.mustAdd(t, []byte("new"), "bob")
 	if totals, err := s.Totals(t.Context()); err != nil || totals.Messages != 3 {
@@ -94,12 +92,9 @@ func TestZerosInOldMailAreNotDelivered(t *testing.T) {
 	o := smallOptions()
 	o.Clock = clock.NewFake(createdAt())
 	s := mustOpen(t, path, o)
-	err := s.db.Update(func(tx *bbolt.Tx) error { // the large message
+	s.changePages(t, func(tx *bbolt.Tx) error { // the large message
 		return tx.Bucket(logBucket).Bucket(bodyKey(sequenceKey(2))).Put(pieceKey(0), make([]byte, 30_000))
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	for m, err := range s.Mailbox().List(t.Context(), "bob", "") {
 		if err != nil {
 			t.Fatal(err)
@@ -110,15 +105,17 @@ func TestZerosInOldMailAreNotDelivered(t *testing.T) {
 	}
 }
 
-// zeroPages overwrites the pages of an open store that have any of the texts, and returns how many there were.
+// zeroPages commits the overlay of an open store, and overwrites the pages that have any of the texts, except in the redo
+// log. It returns how many there were.
 func zeroPages(t *testing.T, s *Store, texts ...[]byte) (pages int) {
 	t.Helper()
+	s.commitOverlay(t)
 	raw, err := os.ReadFile(s.path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for at := 2 * pageBytes; at < len(raw); at += pageBytes {
-		if !slices.ContainsFunc(texts, func(text []byte) bool { return bytes.Contains(raw[at:][:pageBytes], text) }) {
+		if isRedoPage(raw, at/pageBytes) || !slices.ContainsFunc(texts, func(text []byte) bool { return bytes.Contains(raw[at:][:pageBytes], text) }) {
 			continue
 		}
 		pages++
@@ -132,6 +129,10 @@ func zeroPages(t *testing.T, s *Store, texts ...[]byte) (pages int) {
 // The disk loses pages of a running store. All mail that is not on them is delivered and can be removed, other
 // mail is accepted, and what is damaged is reported once.
 func TestADamagedPageCostsOnlyWhatIsOnIt(t *testing.T) {
+	bothWays(t, testADamagedPageCostsOnlyWhatIsOnIt)
+}
+
+func testADamagedPageCostsOnlyWhatIsOnIt(t *testing.T, o Options) {
 	for _, tt := range []struct {
 		name  string
 		pages func(ids []string, s *Store) [][]byte // texts on the pages that are lost
@@ -145,7 +146,6 @@ func TestADamagedPageCostsOnlyWhatIsOnIt(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			var log bytes.Buffer
-			o := smallOptions()
 			c := clock.NewFake(time.Now())
 			o.Clock, o.Log = c, slog.New(slog.NewTextHandler(&log, nil))
 			s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
@@ -195,10 +195,14 @@ func TestADamagedPageCostsOnlyWhatIsOnIt(t *testing.T) {
 
 // A large body has pages of its own. Without them, its message can still be removed, and expire.
 func TestAMessageWithADamagedBodyCanBeRemoved(t *testing.T) {
-	o := smallOptions()
+	bothWays(t, testAMessageWithADamagedBodyCanBeRemoved)
+}
+
+func testAMessageWithADamagedBodyCanBeRemoved(t *testing.T, o Options) {
 	c := clock.NewFake(time.Now())
 	o.Clock = c
 	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
+	s.beginOverlay(t)
 	removed := s.mustAdd(t, bytes.Repeat([]byte("removed "), 50_000), "ann")
 	s.mustAdd(t, bytes.Repeat([]byte("expired "), 50_000), "ann")
 	if zeroPages(t, s, bytes.Repeat([]byte("removed "), 3), bytes.Repeat([]byte("expired "), 3)) < 100 {
@@ -223,8 +227,10 @@ func TestAMessageWithADamagedBodyCanBeRemoved(t *testing.T) {
 }
 
 // A commit that finds too little space makes bbolt scan the whole file, which ends the process if a page is damaged.
-func TestALackOfSpaceInADamagedFile(t *testing.T) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
+func TestALackOfSpaceInADamagedFile(t *testing.T) { bothWays(t, testALackOfSpaceInADamagedFile) }
+
+func testALackOfSpaceInADamagedFile(t *testing.T, o Options) {
+	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
 	for i := range 200 {
 		s.mustAdd(t, fmt.Appendf(nil, "letter %04d %s", i, strings.Repeat("x", 100)), "ann")
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
+	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/disktest"
 )
@@ -78,15 +79,36 @@ func fillWithMail(t *testing.T, s *Store, size int) (ids []string) {
 	return nil
 }
 
+// wantRoomAgain fails the test unless removals on a full disk have made room for most of what they have removed. before is
+// the free space without all of it.
+func wantRoomAgain(t *testing.T, s *Store, before int64, removed int, fill func() []string) {
+	t.Helper()
+	if free := s.writer.space.FreeBytes(); free < before*9/10 {
+		t.Errorf("%d bytes are free after the removals, and %d were before the deposits", free, before)
+	}
+	want := removed * 8 / 10
+	if s.opts.isLogged() { // the commit of an overlay has filled its pages better than lone commits do now
+		want = removed / 2
+	}
+	if again := fill(); len(again) < want {
+		t.Errorf("%d fit where %d were removed", len(again), removed)
+	}
+}
+
 func TestRemoveWorksWhenTheDiskIsFull(t *testing.T) {
+	bothWays(t, testRemoveWorksWhenTheDiskIsFull)
+}
+
+func testRemoveWorksWhenTheDiskIsFull(t *testing.T, o Options) {
 	for _, size := range []int{600, 5000, 300_000} {
 		t.Run(fmt.Sprint("bodies of ", size), func(t *testing.T) {
 			disk := mountDisk(t, 32<<20)
 			path := filepath.Join(disk, "holdmail.db")
-			s := mustOpen(t, path, smallOptions())
+			s := mustOpen(t, path, o)
 			kept := s.mustAdd(t, []byte("first"), "bob")
 			s.mustRemove(t, "ann", s.mustAdd(t, make([]byte, 2<<20), "ann")) // makes the file grow
 			remove := fillDisk(t, disk)
+			free := s.writer.space.FreeBytes()
 			ids := fillWithMail(t, s, size)
 			if len(ids) < 2 {
 				t.Fatalf("the file has space for %d bodies of %d bytes, want at least 2", len(ids), size)
@@ -97,16 +119,14 @@ func TestRemoveWorksWhenTheDiskIsFull(t *testing.T) {
 			if err := s.Close(); err != nil { // a store must also start on a full disk
 				t.Fatal(err)
 			}
-			s = mustOpen(t, path, smallOptions())
+			s = mustOpen(t, path, o)
 			for i, id := range ids {
 				if n, err := s.Mailbox().Remove(t.Context(), "ann", []string{id}); n != 1 || err != nil {
 					t.Fatalf("acknowledgement %d of %d on a full disk: %d, %v", i+1, len(ids), n, err)
 				}
 			}
 			// Deposits can use the freed space at once.
-			if again := fillWithMail(t, s, size); len(again) < len(ids)*8/10 {
-				t.Errorf("%d deposits fit where %d messages were removed", len(again), len(ids))
-			}
+			wantRoomAgain(t, s, free, len(ids), func() []string { return fillWithMail(t, s, size) })
 			remove()
 			s.mustAdd(t, make([]byte, size), "ann")
 			if n, err := s.Mailbox().Remove(t.Context(), "bob", kept); n != 1 || err != nil {
@@ -171,8 +191,11 @@ func TestFileHasNoHoles(t *testing.T) {
 }
 
 func TestRestartsAndRefusedDepositsDoNotGrowTheFile(t *testing.T) {
+	bothWays(t, testRestartsAndRefusedDepositsDoNotGrowTheFile)
+}
+
+func testRestartsAndRefusedDepositsDoNotGrowTheFile(t *testing.T, o Options) {
 	path := filepath.Join(t.TempDir(), "holdmail.db")
-	o := smallOptions()
 	o.Caps.TotalMessages = 100
 	size := func() int64 {
 		st, err := os.Stat(path)
@@ -181,16 +204,21 @@ func TestRestartsAndRefusedDepositsDoNotGrowTheFile(t *testing.T) {
 		}
 		return st.Size()
 	}
+	var sizes []int64
 	for range 10 { // restarts
 		s := mustOpen(t, path, o)
 		s.mustAdd(t, []byte("one"), "ann")
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}
+		sizes = append(sizes, size())
 	}
-	before := size()
-	if before > 4<<20 {
-		t.Errorf("ten restarts with one message each left a file of %d bytes", before)
+	before, most := size(), int64(4<<20)
+	if o.isLogged() { // the second start makes room behind the pages of the first log
+		most += redo.Size + diskspace.MinGrowth
+	}
+	if before > most || before != sizes[1] {
+		t.Errorf("ten restarts with one message each left files of %d bytes; want at most %d, and no growth after the second", sizes, most)
 	}
 	s := mustOpen(t, path, o)
 	many := make([]string, 1000)
@@ -290,7 +318,7 @@ func TestUpgradeWorksWhenTheDiskIsFull(t *testing.T) {
 
 func TestExpiredMailIsListedWhenTheDiskIsFull(t *testing.T) {
 	disk := mountDisk(t, 16<<20)
-	s, c := openListing(t, disk)
+	s, c := openListing(t, disk, smallOptions())
 	s.mustRemove(t, "ann", s.mustAdd(t, make([]byte, 1<<20), "ann")) // makes the file grow
 	fillDisk(t, disk)
 	old := fillWithMail(t, s, 100)
@@ -320,14 +348,19 @@ func fillWithDeliveries(t *testing.T, s *Store, size int) (ids []string) {
 }
 
 func TestRemoveDeliveriesWorksWhenTheDiskIsFull(t *testing.T) {
+	bothWays(t, testRemoveDeliveriesWorksWhenTheDiskIsFull)
+}
+
+func testRemoveDeliveriesWorksWhenTheDiskIsFull(t *testing.T, o Options) {
 	for _, size := range []int{600, 5000, 300_000} {
 		t.Run(fmt.Sprint("deliveries of ", size), func(t *testing.T) {
 			disk := mountDisk(t, 32<<20)
 			path := filepath.Join(disk, "holdmail.db")
-			s := mustOpen(t, path, smallOptions())
+			s := mustOpen(t, path, o)
 			kept := s.mustDeliver(t, []byte("first"), "other")
 			s.mustRemove(t, "ann", s.mustAdd(t, make([]byte, 2<<20), "ann")) // makes the file grow
 			remove := fillDisk(t, disk)
+			free := s.writer.space.FreeBytes()
 			ids := fillWithDeliveries(t, s, size)
 			if len(ids) < 2 {
 				t.Fatalf("the file has space for %d deliveries of %d bytes, want at least 2", len(ids), size)
@@ -335,16 +368,14 @@ func TestRemoveDeliveriesWorksWhenTheDiskIsFull(t *testing.T) {
 			if err := s.Close(); err != nil { // a store must also start on a full disk
 				t.Fatal(err)
 			}
-			s = mustOpen(t, path, smallOptions())
+			s = mustOpen(t, path, o)
 			for i, id := range ids {
 				if n, err := s.Hooks().Remove(t.Context(), []string{id}); n != 1 || err != nil {
 					t.Fatalf("acknowledgement %d of %d on a full disk: %d, %v", i+1, len(ids), n, err)
 				}
 			}
 			// Deliveries can use the freed space at once.
-			if again := fillWithDeliveries(t, s, size); len(again) < len(ids)*8/10 {
-				t.Errorf("%d deliveries fit where %d were removed", len(again), len(ids))
-			}
+			wantRoomAgain(t, s, free, len(ids), func() []string { return fillWithDeliveries(t, s, size) })
 			remove()
 			s.mustDeliver(t, make([]byte, size), "hook")
 			if n, err := s.Hooks().Remove(t.Context(), []string{kept}); n != 1 || err != nil {

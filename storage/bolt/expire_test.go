@@ -8,13 +8,12 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/clock"
 )
 
-func openListing(t *testing.T, folder string) (*Store, *clock.Fake) {
+func openListing(t *testing.T, folder string, o Options) (*Store, *clock.Fake) {
 	t.Helper()
-	o, c := smallOptions(), clock.NewFake(time.Now())
+	c := clock.NewFake(time.Now())
 	o.Clock, o.ListExpired = c, true
 	return mustOpen(t, filepath.Join(folder, "holdmail.db"), o), c
 }
@@ -31,26 +30,29 @@ func countListed(t *testing.T, s *Store) (n int) {
 	return n
 }
 
-func lastCommit(t *testing.T, s *Store) (id int) {
-	t.Helper()
-	must(t, s.view(func(tx *layered.Tx) error { id = tx.ID(); return nil }))
-	return id
+func TestListingExpiredMailCostsNoCommit(t *testing.T) {
+	bothWays(t, testListingExpiredMailCostsNoCommit)
 }
 
-func TestListingExpiredMailCostsNoCommit(t *testing.T) {
-	s, c := openListing(t, t.TempDir())
+func testListingExpiredMailCostsNoCommit(t *testing.T, o Options) {
+	s, c := openListing(t, t.TempDir(), o)
 	s.mustAdd(t, []byte("old"), "ann")
-	before := lastCommit(t, s)
-	must(t, errors.Join(s.Mailbox().RemoveExpired(t.Context()), s.Hooks().RemoveExpired(t.Context())))
-	c.Advance(time.Hour)
-	s.mustAdd(t, []byte("new"), "ann")
-	if commits, listed := lastCommit(t, s)-before, countListed(t, s); commits != 1 || listed != 1 {
-		t.Errorf("%d commits have listed %d copies; want 1 and 1", commits, listed)
+	writes := s.countWrites(t, func() {
+		must(t, errors.Join(s.Mailbox().RemoveExpired(t.Context()), s.Hooks().RemoveExpired(t.Context())))
+		c.Advance(time.Hour)
+		s.mustAdd(t, []byte("new"), "ann")
+	})
+	if listed := countListed(t, s); writes != 1 || listed != 1 {
+		t.Errorf("%d commits and records have listed %d copies; want 1 and 1", writes, listed)
 	}
 }
 
 func TestARemovalThatIsRolledBackListsNothing(t *testing.T) {
-	s, c := openListing(t, t.TempDir())
+	bothWays(t, testARemovalThatIsRolledBackListsNothing)
+}
+
+func testARemovalThatIsRolledBackListsNothing(t *testing.T, o Options) {
+	s, c := openListing(t, t.TempDir(), o)
 	s.mustAdd(t, []byte("old"), "ann")
 	c.Advance(time.Hour)
 	newTask := func(work func(*txn) error) *task {
@@ -65,7 +67,7 @@ func TestARemovalThatIsRolledBackListsNothing(t *testing.T) {
 }
 
 func TestListedMailLeavesAStoreEmpty(t *testing.T) {
-	s, c := openListing(t, t.TempDir())
+	s, c := openListing(t, t.TempDir(), smallOptions())
 	s.mustAdd(t, []byte("old"), "ann")
 	c.Advance(time.Hour)
 	must(t, s.Mailbox().RemoveExpired(t.Context()))
@@ -76,7 +78,11 @@ func TestListedMailLeavesAStoreEmpty(t *testing.T) {
 }
 
 func TestADamagedPageOfTheRowsDoesNotStopExpiry(t *testing.T) {
-	s, c := openListing(t, t.TempDir())
+	bothWays(t, testADamagedPageOfTheRowsDoesNotStopExpiry)
+}
+
+func testADamagedPageOfTheRowsDoesNotStopExpiry(t *testing.T, o Options) {
+	s, c := openListing(t, t.TempDir(), o)
 	text := bytes.Repeat([]byte("a row "), 400)
 	must(t, s.Rows().Change(t.Context(), storage.RowChange{Set: []storage.Row{{Key: "a", Value: text}}}))
 	for range 40 {
@@ -94,7 +100,7 @@ func TestADamagedPageOfTheRowsDoesNotStopExpiry(t *testing.T) {
 }
 
 func TestShortenedMailIsCheckedAndSalvaged(t *testing.T) {
-	s, _ := openListing(t, t.TempDir())
+	s, _ := openListing(t, t.TempDir(), smallOptions())
 	_, err := s.Mailbox().Add(t.Context(), storage.Envelope{Recipients: []string{"ann"}, Body: []byte("mail"), Source: storage.Source{Onion: true}, Shortened: true})
 	must(t, errors.Join(err, s.Close()))
 	_, err = Salvage(t.Context(), s.path, s.path+".new", s.opts, func(line string) { t.Error("lost:", line) })

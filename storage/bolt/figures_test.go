@@ -53,9 +53,13 @@ func TestFigures(t *testing.T) {
 }
 
 func TestTheNumberOfMailboxesIsKeptOverARestart(t *testing.T) {
+	bothWays(t, testTheNumberOfMailboxesIsKeptOverARestart)
+}
+
+func testTheNumberOfMailboxesIsKeptOverARestart(t *testing.T, o Options) {
 	for _, older := range []bool{false, true} {
 		path := filepath.Join(t.TempDir(), "holdmail.db")
-		s := mustOpen(t, path, smallOptions())
+		s := mustOpen(t, path, o)
 		s.mustAdd(t, []byte("first"), "ann", "bob")
 		s.mustAdd(t, []byte("second"), "bob", "cid")
 		if older { // it saves the shares without the number
@@ -64,7 +68,7 @@ func TestTheNumberOfMailboxesIsKeptOverARestart(t *testing.T) {
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}
-		if f, err := mustOpen(t, path, smallOptions()).Figures(t.Context()); err != nil || f.Mailboxes != 3 {
+		if f, err := mustOpen(t, path, o).Figures(t.Context()); err != nil || f.Mailboxes != 3 {
 			t.Errorf("closed by an older holdmail: %v; %d mailboxes, %v; want 3", older, f.Mailboxes, err)
 		}
 	}
@@ -83,14 +87,17 @@ func damageFirstEntry(tx *bbolt.Tx) error {
 }
 
 func TestADamagedEntryHidesNoOtherMailFromTheCount(t *testing.T) {
+	bothWays(t, testADamagedEntryHidesNoOtherMailFromTheCount)
+}
+
+func testADamagedEntryHidesNoOtherMailFromTheCount(t *testing.T, o Options) {
 	path := filepath.Join(t.TempDir(), "holdmail.db")
-	s := mustOpen(t, path, smallOptions())
+	s := mustOpen(t, path, o)
 	s.mustAdd(t, []byte("mail"), "ann", "bob", "cid")
+	s.changePages(t, damageFirstEntry)
 	s.shares.Store(&shareTotals{}) // the next start counts, as after a crash or an upgrade
-	if err := errors.Join(s.db.Update(damageFirstEntry), s.Close()); err != nil {
-		t.Fatal(err)
-	}
-	s = mustOpen(t, path, smallOptions())
+	must(t, s.Close())
+	s = mustOpen(t, path, o)
 	f, err := s.Figures(t.Context())
 	if shared := s.shares.Load().newOwners.Messages; err != nil || f.Mailboxes != 3 || f.Damaged != 1 || shared != 2 {
 		t.Errorf("%d mailboxes, %d damages, %d messages in the share, %v; want 3, 1 and 2", f.Mailboxes, f.Damaged, shared, err)

@@ -23,7 +23,7 @@ import (
 )
 
 // newFixture creates a store at path that is the same each time, because the secret and the clock are.
-func newFixture(t *testing.T, path string) *Store {
+func newFixture(t *testing.T, path string, o Options) *Store {
 	t.Helper()
 	if err := create(path); err != nil {
 		t.Fatal(err)
@@ -38,7 +38,6 @@ func newFixture(t *testing.T, path string) *Store {
 	if err != nil || db.Close() != nil {
 		t.Fatal(err)
 	}
-	o := smallOptions()
 	o.Clock = clock.NewFake(createdAt())
 	return mustOpen(t, path, o)
 }
@@ -46,9 +45,16 @@ func newFixture(t *testing.T, path string) *Store {
 // writeFixture writes a store at path, and a copy of it from before it was closed. The store has every kind of record: small
 // and large, for one owner and for several, from every kind of source, in order and out of order,
 // an extra copy with a note. It also has a policy, a row, and deliveries for a home computer.
-func writeFixture(t *testing.T, path string) (crashed string) {
+func writeFixture(t *testing.T, path string, o Options) (crashed string) {
 	t.Helper()
-	s := newFixture(t, path)
+	s := newFixture(t, path, o)
+	fillFixture(t, s)
+	return crashAndClose(t, s)
+}
+
+// fillFixture gives a store the content of writeFixture.
+func fillFixture(t *testing.T, s *Store) {
+	t.Helper()
 	add := func(e storage.Envelope) []string {
 		added, err := s.Mailbox().Add(t.Context(), e)
 		if err != nil {
@@ -87,11 +93,16 @@ func writeFixture(t *testing.T, path string) (crashed string) {
 	if err := s.Challenges().Issue(t.Context(), "kept"); err != nil {
 		t.Fatal(err)
 	}
-	raw, err := os.ReadFile(path)
+}
+
+// crashAndClose closes a store, and returns the path of a copy from before.
+func crashAndClose(t *testing.T, s *Store) (crashed string) {
+	t.Helper()
+	raw, err := os.ReadFile(s.path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	crashed = path + "-crashed"
+	crashed = s.path + "-crashed"
 	if err := sparsetest.WriteFile(crashed, raw); err != nil {
 		t.Fatal(err)
 	}
@@ -104,7 +115,7 @@ func writeFixture(t *testing.T, path string) (crashed string) {
 // writeCopiedFixture writes a store that got its mail from another one, and may get more.
 func writeCopiedFixture(t *testing.T, path string) {
 	t.Helper()
-	s := newFixture(t, path)
+	s := newFixture(t, path, OptionsWithoutLog(smallOptions()))
 	err := s.Transfer().Copy(t.Context(), otherStore(), []storage.ReadEnvelope{{
 		KeptEnvelope: storage.KeptEnvelope{
 			Position: 5, Copies: []storage.KeptCopy{{Owner: storage.Name(ownerOf("ann"))}}, Received: createdAt(), Left: time.Minute,
@@ -123,7 +134,7 @@ func otherStore() storage.Origin { return storage.Origin{1, 2, 3} }
 // that are there never change, because stores like them exist.
 func TestFormatHasAFixture(t *testing.T) {
 	closed := filepath.Join(t.TempDir(), "holdmail.db")
-	crashed := writeFixture(t, closed)
+	crashed := writeFixture(t, closed, OptionsWithoutLog(smallOptions()))
 	copied := filepath.Join(t.TempDir(), "holdmail.db")
 	writeCopiedFixture(t, copied)
 	for _, tt := range []struct{ name, path string }{
@@ -142,6 +153,18 @@ func TestFormatHasAFixture(t *testing.T) {
 			t.Errorf("the content of a store is no longer that of version %d (%s): increase schemaVersion, and keep reading the old version\ngot:\n%s\nwant:\n%s",
 				schemaVersion, tt.name, strings.Join(got, "\n"), strings.Join(want, "\n"))
 		}
+	}
+}
+
+// Only the number of commits tells that the store has had a redo log.
+func TestAnOrderlyStopLeavesTheFormatWithoutALog(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "holdmail.db")
+	writeFixture(t, path, smallOptions())
+	isCommitNumber := func(line string) bool { return strings.HasPrefix(line, `holdmail/"closed"`) }
+	got := slices.DeleteFunc(content(t, path), isCommitNumber)
+	want := slices.DeleteFunc(content(t, unpack(t, fmt.Sprintf("version%d-closed.db.gz", schemaVersion), t.TempDir())), isCommitNumber)
+	if !slices.Equal(got, want) {
+		t.Errorf("the file has\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
 

@@ -24,7 +24,7 @@ import (
 
 // The disk damages the length of the list of free pages while the store is open. The next commit frees as many pages.
 func TestDamagedFreeListFreesNoMail(t *testing.T) {
-	closed, _ := newLetters(t, true)
+	closed, _ := newLetters(t, smallOptions(), true)
 	raw, err := os.ReadFile(closed)
 	if err != nil {
 		t.Fatal(err)
@@ -130,7 +130,11 @@ func TestCallersDoNotNoticeTheChangeOfTheFreeList(t *testing.T) {
 }
 
 func TestDamagedPageDoesNotStopTheChangeOfTheFreeList(t *testing.T) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
+	bothWays(t, testDamagedPageDoesNotStopTheChangeOfTheFreeList)
+}
+
+func testDamagedPageDoesNotStopTheChangeOfTheFreeList(t *testing.T, o Options) {
+	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
 	s.mustAdd(t, make([]byte, 10_000), "cid")
 	s.mustAdd(t, []byte("hello"), "ann")
 	must(t, s.view(func(tx *layered.Tx) error {
@@ -195,7 +199,7 @@ func TestChangeOfTheFreeListKeepsAFileThatWasRemoved(t *testing.T) {
 }
 
 func TestStoreKeepsTheArrayUntilItGrowsAgainIfTheChangeFails(t *testing.T) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
+	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), OptionsWithoutLog(smallOptions())) // a log needs the descriptor
 	locked := s.dbFile
 	s.dbFile = nil // it cannot be duplicated, as when the process has too many open files
 	s.outgrowArray(t)

@@ -7,47 +7,51 @@ package bolt
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/fsynctest"
 )
 
+// syncOfChange is the case of a change to a store with one message for ann. If o allows a redo log, the change is a record.
+func syncOfChange(name string, o Options, change func(t *testing.T, s *Store, ids []string) error) fsynctest.Case {
+	return fsynctest.Case{Name: name, Want: []string{"holdmail.db"}, Prepare: func(t *testing.T, folder string) func() error {
+		s := mustOpen(t, filepath.Join(folder, "holdmail.db"), o)
+		ids := s.mustAdd(t, []byte("mail"), "ann")
+		s.commitOverlay(t)
+		return func() error {
+			err := change(t, s, ids)
+			if err == nil {
+				s.wantOverlay(t)
+			} else if o.isLogged() && !strings.Contains(err.Error(), "redo log") {
+				t.Errorf("got %v, want the failure of a record", err)
+			}
+			return err
+		}
+	}}
+}
+
 func TestAChangeSucceedsOnlyOnceItIsSynced(t *testing.T) {
-	fsynctest.Check(t, fsynctest.Case{
+	deposit := func(t *testing.T, s *Store, _ []string) error {
+		_, err := s.Mailbox().Add(t.Context(), storage.Envelope{Recipients: []string{"ann"}, Body: []byte("mail")})
+		return err
+	}
+	remove := func(t *testing.T, s *Store, ids []string) error {
+		_, err := s.Mailbox().Remove(t.Context(), "ann", ids)
+		return err
+	}
+	changes := []fsynctest.Case{
+		syncOfChange("a deposit", OptionsWithoutLog(smallOptions()), deposit),
+		syncOfChange("a removal", OptionsWithoutLog(smallOptions()), remove),
+		syncOfChange("a logged deposit", smallOptions(), deposit),
+		syncOfChange("a logged removal", smallOptions(), remove),
+	}
+	fsynctest.Check(t, append(changes, fsynctest.Case{
 		Name: "a new store",
 		Want: []string{"holdmail.db.new-*", "."},
 		Prepare: func(t *testing.T, folder string) func() error {
 			return func() error { return create(filepath.Join(folder, "holdmail.db")) }
-		},
-	}, fsynctest.Case{
-		Name: "a deposit",
-		Want: []string{"holdmail.db"},
-		Prepare: func(t *testing.T, folder string) func() error {
-			s, err := Open(filepath.Join(folder, "holdmail.db"), smallOptions())
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { s.Close() }) // it may fail after a failed sync
-			return func() error {
-				_, err := s.Mailbox().Add(t.Context(), storage.Envelope{Recipients: []string{"ann"}, Body: []byte("mail")})
-				return err
-			}
-		},
-	}, fsynctest.Case{
-		Name: "a removal",
-		Want: []string{"holdmail.db"},
-		Prepare: func(t *testing.T, folder string) func() error {
-			s, err := Open(filepath.Join(folder, "holdmail.db"), smallOptions())
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { s.Close() }) // it may fail after a failed sync
-			ids := s.mustAdd(t, []byte("mail"), "ann")
-			return func() error {
-				_, err := s.Mailbox().Remove(t.Context(), "ann", ids)
-				return err
-			}
 		},
 	}, fsynctest.Case{
 		Name: "a compaction",
@@ -104,5 +108,5 @@ func TestAChangeSucceedsOnlyOnceItIsSynced(t *testing.T) {
 				return err
 			}
 		},
-	})
+	})...)
 }

@@ -35,7 +35,11 @@ func TestStoreWithoutWebhooksHasNoPagesForThem(t *testing.T) {
 }
 
 func TestCallsThatChangeNothingDoNotWrite(t *testing.T) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
+	bothWays(t, testCallsThatChangeNothingDoNotWrite)
+}
+
+func testCallsThatChangeNothingDoNotWrite(t *testing.T, o Options) {
+	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
 	a, b := storage.Hook(ownerOf("a")), storage.Hook(ownerOf("b"))
 	if err := s.Hooks().Register(t.Context(), []storage.Hook{a, b}); err != nil {
 		t.Fatal(err)
@@ -44,18 +48,19 @@ func TestCallsThatChangeNothingDoNotWrite(t *testing.T) {
 	if n, err := s.Hooks().Remove(t.Context(), []string{id}); n != 1 || err != nil {
 		t.Fatal(n, err)
 	}
-	before := transaction(t, s.db)
-	if err := s.Hooks().Register(t.Context(), []storage.Hook{b, a, b}); err != nil {
-		t.Fatal(err)
-	}
-	if n, err := s.Hooks().Remove(t.Context(), []string{id, "no id"}); n != 0 || err != nil {
-		t.Fatal(n, err)
-	}
-	if _, _, err := s.Hooks().Reserve(); err != nil {
-		t.Fatal(err)
-	}
-	if n := transaction(t, s.db) - before; n != 0 {
-		t.Errorf("%d commits, want none", n)
+	writes := s.countWrites(t, func() {
+		if err := s.Hooks().Register(t.Context(), []storage.Hook{b, a, b}); err != nil {
+			t.Fatal(err)
+		}
+		if n, err := s.Hooks().Remove(t.Context(), []string{id, "no id"}); n != 0 || err != nil {
+			t.Fatal(n, err)
+		}
+		if _, _, err := s.Hooks().Reserve(); err != nil {
+			t.Fatal(err)
+		}
+	})
+	if writes != 0 {
+		t.Errorf("%d commits and records, want none", writes)
 	}
 }
 
@@ -70,6 +75,7 @@ func TestRemovedDeliveriesFreeAllPages(t *testing.T) {
 			t.Fatal(n, err)
 		}
 	}
+	s.commitOverlay(t)
 	err := s.db.View(func(tx *bbolt.Tx) error {
 		if n := tx.Bucket(hookLogBucket).Stats().KeyN; n != 0 {
 			t.Errorf("%d keys are left", n)
@@ -82,7 +88,12 @@ func TestRemovedDeliveriesFreeAllPages(t *testing.T) {
 }
 
 func TestFailedDeliveryDoesNotFailItsBatch(t *testing.T) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
+	bothWays(t, testFailedDeliveryDoesNotFailItsBatch)
+}
+
+func testFailedDeliveryDoesNotFailItsBatch(t *testing.T, o Options) {
+	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
+	s.beginOverlay(t)
 	var same ids.Delivery
 	tasks := make([]*task, 6)
 	for i := range tasks {
@@ -130,13 +141,13 @@ func TestLargeDelivery(t *testing.T) {
 }
 
 func TestHooksAreReadOnlyAfterAFailedWrite(t *testing.T) {
+	bothWays(t, testHooksAreReadOnlyAfterAFailedWrite)
+}
+
+func testHooksAreReadOnlyAfterAFailedWrite(t *testing.T, o Options) {
 	path := filepath.Join(t.TempDir(), "holdmail.db")
-	s := mustOpen(t, path, smallOptions())
-	id := s.mustDeliver(t, []byte("kept"), "hook")
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
-	s = mustOpen(t, path, failingOpens(100))
+	var id string
+	s := openFailing(t, path, o, 100, func(s *Store) { id = s.mustDeliver(t, []byte("kept"), "hook") })
 	if _, err := s.deliver(t, []byte("lost"), "hook"); !errors.Is(err, storage.ErrReopening) {
 		t.Errorf("Add on a failing disk: %v; want %v", err, storage.ErrReopening)
 	}
@@ -196,9 +207,7 @@ func TestRecountFindsDamagedDeliveries(t *testing.T) {
 			if _, err := s.Recount(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			if err := s.db.Update(func(tx *bbolt.Tx) error { return tt.damage(tx, id) }); err != nil {
-				t.Fatal(err)
-			}
+			s.changePages(t, func(tx *bbolt.Tx) error { return tt.damage(tx, id) })
 			if _, err := s.Recount(t.Context()); !errors.Is(err, errDamaged) {
 				t.Errorf("Store.Recount: %v; want %v", err, errDamaged)
 			}
@@ -211,26 +220,32 @@ func TestRecountFindsDamagedDeliveries(t *testing.T) {
 
 // If any page is overwritten, Open refuses the file, or reading and writing return an error.
 // They never panic and never return a part of a delivery.
-func TestDamagedPagesOfDeliveries(t *testing.T) {
+func TestDamagedPagesOfDeliveries(t *testing.T) { bothWays(t, testDamagedPagesOfDeliveries) }
+
+func testDamagedPagesOfDeliveries(t *testing.T, o Options) {
 	path := filepath.Join(t.TempDir(), "holdmail.db")
-	s := mustOpen(t, path, smallOptions())
+	s := mustOpen(t, path, o)
 	want := map[string][]byte{}
 	for i := range 40 {
+		if i == 37 {
+			s.commitOverlay(t)
+		}
 		sealed := bytes.Repeat([]byte{byte('a' + i%26)}, 1+150*i)
 		want[s.mustDeliver(t, sealed, fmt.Sprint("hook ", i%5))] = sealed
 	}
+	s.wantOverlay(t)
 	raw, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	bad, refused := path+"-bad", 0
-	for page := 2; page < 60; page++ {
+	for _, page := range pagesToDamage(raw) {
 		damaged := bytes.Clone(raw)
 		copy(damaged[page*pageBytes:], make([]byte, pageBytes))
 		if err := sparsetest.WriteFile(bad, damaged); err != nil {
 			t.Fatal(err)
 		}
-		s, err := Open(bad, smallOptions())
+		s, err := Open(bad, o)
 		if err != nil {
 			refused++
 			continue

@@ -47,6 +47,7 @@ func TestNotesAndPoliciesAreNotInTheRootPage(t *testing.T) {
 	if err := s.setPolicy(t, "ann", 1, "short"); err != nil {
 		t.Fatal(err)
 	}
+	s.commitOverlay(t)
 	err := s.db.View(func(tx *bbolt.Tx) error {
 		if tx.Bucket(optionalBucket).Root() == 0 {
 			t.Error("the bucket is in the root page")
@@ -146,7 +147,12 @@ func checkSettled(t *testing.T, path string, sent map[string]bool) {
 
 // Otherwise one client could make the tasks of all others run again and again.
 func TestARefusedTaskDoesNotRepeatItsBatch(t *testing.T) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
+	bothWays(t, testARefusedTaskDoesNotRepeatItsBatch)
+}
+
+func testARefusedTaskDoesNotRepeatItsBatch(t *testing.T, o Options) {
+	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
+	s.beginOverlay(t)
 	refusals := []error{storage.ErrFull, errExpiredLeft, storage.ErrGone, &storage.RevisionError{}}
 	runs, tasks := 0, make([]*task, 2*len(refusals))
 	for i := range tasks {
@@ -171,9 +177,9 @@ func TestARefusedTaskDoesNotRepeatItsBatch(t *testing.T) {
 }
 
 // withNote returns a store with one noted envelope, the id of its note, and a task that removes the note.
-func withNote(t *testing.T) (s *Store, id string, remove func(*txn) error) {
+func withNote(t *testing.T, o Options) (s *Store, id string, remove func(*txn) error) {
 	t.Helper()
-	s = mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
+	s = mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
 	if _, err := s.Mailbox().Add(t.Context(), storage.Envelope{Recipients: []string{"ann"}, Body: []byte("x"), Note: []byte("note")}); err != nil {
 		t.Fatal(err)
 	}
@@ -197,7 +203,11 @@ func (s *Store) changesSince(t *testing.T, version string) storage.NoteChanges {
 
 // Readers see a commit during its last sync. A report would then count an envelope as waiting and as a dead letter.
 func TestAChangeToANoteIsListedWhenReadersSeeIt(t *testing.T) {
-	s, id, remove := withNote(t)
+	bothWays(t, testAChangeToANoteIsListedWhenReadersSeeIt)
+}
+
+func testAChangeToANoteIsListedWhenReadersSeeIt(t *testing.T, o Options) {
+	s, id, remove := withNote(t, o)
 	version := s.changesSince(t, "").Version
 	var unseen, seen storage.NoteChanges
 	err := s.writer.do(t.Context(), &task{work: func(x *txn) error {
@@ -213,7 +223,11 @@ func TestAChangeToANoteIsListedWhenReadersSeeIt(t *testing.T) {
 }
 
 func TestAChangeToANoteThatIsRolledBackIsNotListed(t *testing.T) {
-	s, _, remove := withNote(t)
+	bothWays(t, testAChangeToANoteThatIsRolledBackIsNotListed)
+}
+
+func testAChangeToANoteThatIsRolledBackIsNotListed(t *testing.T, o Options) {
+	s, _, remove := withNote(t, o)
 	version, failure := s.changesSince(t, "").Version, errors.New("the task fails")
 	if err := s.writer.do(t.Context(), &task{work: func(x *txn) error { return errors.Join(remove(x), failure) }}); !errors.Is(err, failure) {
 		t.Fatal(err)
@@ -228,7 +242,11 @@ func TestAChangeToANoteThatIsRolledBackIsNotListed(t *testing.T) {
 
 // The disk may have a failed commit or not, whatever readers have seen.
 func TestTheChangesToNotesAreUnknownAfterAFailedWrite(t *testing.T) {
-	s, _, _ := withNote(t)
+	bothWays(t, testTheChangesToNotesAreUnknownAfterAFailedWrite)
+}
+
+func testTheChangesToNotesAreUnknownAfterAFailedWrite(t *testing.T, o Options) {
+	s, _, _ := withNote(t, o)
 	version := s.changesSince(t, "").Version
 	if err := s.writer.run(&task{ctx: t.Context(), alone: s.reopen}); err != nil {
 		t.Fatal(err)

@@ -47,11 +47,21 @@ func mustOpen(t testing.TB, path string, o Options) *Store {
 // copy of the open file, as a crash would leave it.
 func newStoreFile(t testing.TB, closed bool) string {
 	t.Helper()
+	return newStoreFileWith(t, smallOptions(), closed)
+}
+
+// newStoreFileWith is newStoreFile with other options. If they allow a redo log, a crash leaves the last messages in it.
+func newStoreFileWith(t testing.TB, o Options, closed bool) string {
+	t.Helper()
 	path := filepath.Join(t.TempDir(), "holdmail.db")
-	s := mustOpen(t, path, smallOptions())
+	s := mustOpen(t, path, o)
 	for i := range 50 {
+		if i == 47 {
+			s.commitOverlay(t)
+		}
 		s.mustAdd(t, bytes.Repeat([]byte{byte('a' + i%26)}, 100*i), fmt.Sprint("ann", i%7))
 	}
+	s.wantOverlay(t)
 	if closed {
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
@@ -107,16 +117,21 @@ func TestOpenRefuses(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer db.Close()
-			if err := db.Update(func(tx *bbolt.Tx) error { return tx.Bucket(headBucket).Put(schemaKey, []byte("11")) }); err != nil {
+			if err := db.Update(func(tx *bbolt.Tx) error { return tx.Bucket(headBucket).Put(schemaKey, []byte("12")) }); err != nil {
 				t.Fatal(err)
 			}
 			return path
-		}, "version 11, and this holdmail reads version 10"},
+		}, "version 12, and this holdmail reads version 11"},
 		{"a truncated store", func(t *testing.T) string {
 			path := newStoreFile(t, false)
 			if err := os.Truncate(path, 5*pageBytes); err != nil {
 				t.Fatal(err)
 			}
+			return path
+		}, "truncated"},
+		{"a truncated store without a log", func(t *testing.T) string {
+			path := newStoreFileWith(t, OptionsWithoutLog(smallOptions()), false)
+			must(t, os.Truncate(path, 5*pageBytes))
 			return path
 		}, "truncated"},
 		{"a path in a missing folder", func(t *testing.T) string {
@@ -143,21 +158,23 @@ func TestOpenRefuses(t *testing.T) {
 
 // A power cut can overwrite pages on a bad SD card. Open returns an error, or succeeds if the
 // page was not in use. It never panics.
-func TestOpenOfDamagedPages(t *testing.T) {
-	path := newStoreFile(t, false)
+func TestOpenOfDamagedPages(t *testing.T) { bothWays(t, testOpenOfDamagedPages) }
+
+func testOpenOfDamagedPages(t *testing.T, o Options) {
+	path := newStoreFileWith(t, o, false)
 	raw, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	refused := 0
-	for page := 2; page*pageBytes < min(len(raw), 60*pageBytes); page++ {
+	for _, page := range pagesToDamage(raw) {
 		for _, fill := range []byte{0, 0xff} {
 			bad := bytes.Clone(raw)
 			copy(bad[page*pageBytes:], bytes.Repeat([]byte{fill}, pageBytes))
 			if err := sparsetest.WriteFile(path, bad); err != nil {
 				t.Fatal(err)
 			}
-			s, err := Open(path, smallOptions())
+			s, err := Open(path, o)
 			if err != nil {
 				refused++
 				continue
@@ -227,7 +244,12 @@ func listIDs(t testing.TB, s *Store, recipient string) (ids []string) {
 }
 
 func TestFailedTaskDoesNotFailItsBatch(t *testing.T) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
+	bothWays(t, testFailedTaskDoesNotFailItsBatch)
+}
+
+func testFailedTaskDoesNotFailItsBatch(t *testing.T, o Options) {
+	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
+	s.beginOverlay(t)
 	errTask := errors.New("this task fails")
 	tasks := make([]*task, 5)
 	for i := range tasks {
@@ -294,8 +316,11 @@ func TestNoTransactionIsOpenWhileTheCallerHasAMessage(t *testing.T) {
 
 // A task that meets a damaged page fails alone. After a panic of the writer itself all callers get an answer. The
 // store goes on.
-func TestPanicDuringCommit(t *testing.T) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
+func TestPanicDuringCommit(t *testing.T) { bothWays(t, testPanicDuringCommit) }
+
+func testPanicDuringCommit(t *testing.T, o Options) {
+	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
+	s.beginOverlay(t)
 	for want, task := range map[error]*task{
 		storage.ErrDamaged:   {ctx: t.Context(), work: func(*txn) error { panic("damaged page") }},
 		storage.ErrReopening: {}, // without a context, the writer itself panics
@@ -326,6 +351,10 @@ func damage(t testing.TB, path string, change func(raw []byte) []byte) {
 
 // A Refusal ends the service, so it must say what to do, and the file must stay as it is.
 func TestOpenSaysWhatToDoAboutADamagedFile(t *testing.T) {
+	bothWays(t, testOpenSaysWhatToDoAboutADamagedFile)
+}
+
+func testOpenSaysWhatToDoAboutADamagedFile(t *testing.T, o Options) {
 	for name, change := range map[string]func(raw []byte) []byte{
 		"truncated":              func(raw []byte) []byte { return raw[:5*pageBytes] },
 		"zeros instead of pages": func(raw []byte) []byte { clear(raw[2*pageBytes:]); return raw },
@@ -339,7 +368,7 @@ func TestOpenSaysWhatToDoAboutADamagedFile(t *testing.T) {
 		},
 		"branches that lead to themselves": func(raw []byte) []byte {
 			for at := 2 * pageBytes; at < len(raw); at += pageBytes {
-				if raw[at+8] == 1 {
+				if isBranchPage(raw, at/pageBytes) {
 					binary.LittleEndian.PutUint64(raw[at+16+8:], uint64(at/pageBytes))
 				}
 			}
@@ -348,10 +377,10 @@ func TestOpenSaysWhatToDoAboutADamagedFile(t *testing.T) {
 	} {
 		for _, closed := range []bool{true, false} {
 			t.Run(fmt.Sprint(name, ", closed ", closed), func(t *testing.T) {
-				path := newStoreFile(t, closed)
+				path := newStoreFileWith(t, o, closed)
 				damage(t, path, change)
 				before, _ := os.ReadFile(path)
-				_, err := Open(path, smallOptions())
+				_, err := Open(path, o)
 				if _, ok := errors.AsType[*Refusal](err); !ok || !strings.Contains(err.Error(), "holdmail salvage") {
 					t.Errorf("Open = %v; want a Refusal that names holdmail salvage", err)
 				}
@@ -437,8 +466,8 @@ func TestALargeClosedFileIsTrusted(t *testing.T) {
 		t.Errorf("inspectPages = %v after reading %d times", err, read.calls)
 	}
 	damage(t, path, func(raw []byte) []byte {
-		for at := 2 * pageBytes; at < 1<<20; at += pageBytes {
-			if raw[at+8] == 0x10 {
+		for at := 2 * pageBytes; at < 3<<20; at += pageBytes {
+			if raw[at+8] == 0x10 && !isRedoPage(raw, at/pageBytes) {
 				clear(raw[at+16:][:8]) // the first page in the list
 			}
 		}

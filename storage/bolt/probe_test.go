@@ -9,7 +9,11 @@ import (
 )
 
 func TestProbeMakesOneCommitUnlessThereIsARecentOne(t *testing.T) {
-	s := mustOpen(t, newStoreFile(t, true), smallOptions())
+	bothWays(t, testProbeMakesOneCommitUnlessThereIsARecentOne)
+}
+
+func testProbeMakesOneCommitUnlessThereIsARecentOne(t *testing.T, o Options) {
+	s := mustOpen(t, newStoreFile(t, true), o)
 	wantCommits := func(when string, want int) {
 		t.Helper()
 		before := s.writer.committed
@@ -23,10 +27,19 @@ func TestProbeMakesOneCommitUnlessThereIsARecentOne(t *testing.T) {
 	s.writer.synced = s.writer.synced.Add(-recentCommit)
 	s.mustAdd(t, []byte("mail"), "ann")
 	wantCommits("after a deposit", 0)
+	if o.isLogged() {
+		s.beginOverlay(t)
+		wantCommits("after a record", 1)
+		wantCommits("after the commit of the overlay", 0)
+	}
 }
 
 func TestProbeFindsADiskThatCannotBeWritten(t *testing.T) {
-	s := mustOpen(t, newStoreFile(t, true), failingOpens(100))
+	bothWays(t, testProbeFindsADiskThatCannotBeWritten)
+}
+
+func testProbeFindsADiskThatCannotBeWritten(t *testing.T, o Options) {
+	s := openFailing(t, newStoreFile(t, true), o, 100, func(*Store) {})
 	if err := s.Mailbox().Ready(t.Context()); err != nil {
 		t.Fatalf("Ready before any write = %v, want nil", err)
 	}
@@ -39,8 +52,12 @@ func TestProbeFindsADiskThatCannotBeWritten(t *testing.T) {
 }
 
 func TestAStoreWhoseFileIsGoneHandsOutItsMailAndTakesNoMore(t *testing.T) {
+	bothWays(t, testAStoreWhoseFileIsGoneHandsOutItsMailAndTakesNoMore)
+}
+
+func testAStoreWhoseFileIsGoneHandsOutItsMailAndTakesNoMore(t *testing.T, o Options) {
 	path := newStoreFile(t, true)
-	s := mustOpen(t, path, smallOptions())
+	s := mustOpen(t, path, o)
 	ids := s.mustAdd(t, []byte("mail"), "bob")
 	if err := os.Rename(path, path+".away"); err != nil {
 		t.Fatal(err)

@@ -26,7 +26,11 @@ func failingOpens(n int64) Options {
 }
 
 func TestStoreOpensItsFileAgainAfterAFailedWrite(t *testing.T) {
-	s := mustOpen(t, newStoreFile(t, true), failingOpens(2))
+	bothWays(t, testStoreOpensItsFileAgainAfterAFailedWrite)
+}
+
+func testStoreOpensItsFileAgainAfterAFailedWrite(t *testing.T, o Options) {
+	s := openFailing(t, newStoreFile(t, true), o, 2, func(s *Store) { s.mustAdd(t, []byte("last"), "ann1") })
 	for _, text := range []string{"live", "spent"} {
 		if err := s.Challenges().Issue(t.Context(), text); err != nil {
 			t.Fatal(err)
@@ -54,8 +58,12 @@ func TestStoreOpensItsFileAgainAfterAFailedWrite(t *testing.T) {
 }
 
 func TestStoreIsReadOnlyAfterThreeFailures(t *testing.T) {
+	bothWays(t, testStoreIsReadOnlyAfterThreeFailures)
+}
+
+func testStoreIsReadOnlyAfterThreeFailures(t *testing.T, o Options) {
 	path := newStoreFile(t, true)
-	s := mustOpen(t, path, failingOpens(100))
+	s := openFailing(t, path, o, 100, func(s *Store) { s.mustAdd(t, []byte("last"), "ann1") })
 	if _, err := s.Mailbox().Add(t.Context(), storage.Envelope{Recipients: []string{"ann1"}, Body: []byte("lost")}); !errors.Is(err, storage.ErrReopening) {
 		t.Fatalf("Add on a failing disk: %v; want %v", err, storage.ErrReopening)
 	}
@@ -69,16 +77,16 @@ func TestStoreIsReadOnlyAfterThreeFailures(t *testing.T) {
 			t.Errorf("%s on a failing disk: %v; want %v", name, err, storage.ErrBroken)
 		}
 	}
-	if n := len(listIDs(t, s, "ann1")); n != 7 {
-		t.Errorf("%d messages can be read; want 7", n)
+	if n := len(listIDs(t, s, "ann1")); n != 8 {
+		t.Errorf("%d messages can be read; want 8", n)
 	}
 	if err := s.Close(); err != nil {
 		t.Errorf("Close: %v", err)
 	}
-	again := mustOpen(t, path, smallOptions())
+	again := mustOpen(t, path, o)
 	again.mustAdd(t, []byte("kept"), "ann1")
-	if n := len(listIDs(t, again, "ann1")); n != 8 {
-		t.Errorf("%d messages after a restart; want 8", n)
+	if n := len(listIDs(t, again, "ann1")); n != 9 {
+		t.Errorf("%d messages after a restart; want 9", n)
 	}
 }
 

@@ -16,9 +16,14 @@ import (
 
 // Readers and senders notice nothing while the file is closed and opened again.
 func TestFileIsReplacedWhileTheStoreIsUsed(t *testing.T) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
+	bothWays(t, testFileIsReplacedWhileTheStoreIsUsed)
+}
+
+func testFileIsReplacedWhileTheStoreIsUsed(t *testing.T, o Options) {
+	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
 	body := bytes.Repeat([]byte("letter"), 1000)
 	s.mustAdd(t, body, "ann")
+	s.beginOverlay(t)
 	done := make(chan struct{})
 	var g sync.WaitGroup
 	use := func(fn func() error) {
@@ -59,7 +64,7 @@ func TestFileIsReplacedWhileTheStoreIsUsed(t *testing.T) {
 	})
 	for range 20 {
 		err := s.betweenCommits(t.Context(), func() error {
-			return s.replaceFile(func() (*bbolt.DB, error) { return openCurrent(s.path, nil) })
+			return s.replaceFile(func() (*bbolt.DB, error) { return openCurrent(s.path, openInto(&s.dbFile, nil)) })
 		})
 		if err != nil {
 			t.Error(err)

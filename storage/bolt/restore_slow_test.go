@@ -51,7 +51,7 @@ func withoutLinks(plainRename bool, fn func() error) error {
 
 func TestSalvageAndRestoreNeedNoHardLinks(t *testing.T) {
 	for _, plainRename := range []bool{false, true} {
-		old, letters := newLetters(t, true)
+		old, letters := newLetters(t, smallOptions(), true)
 		folder := t.TempDir()
 		salvaged, path := filepath.Join(folder, "salvaged.db"), filepath.Join(folder, "holdmail.db")
 		restore := func() error {

@@ -35,16 +35,18 @@ func letter(i int) []byte {
 }
 
 // newLetters returns the path of a store with letters, as a crash leaves it, and the letters by id. Some were
-// removed, so the file has pages that are not in use.
-func newLetters(t *testing.T, closed bool) (path string, letters map[string][]byte) {
+// removed, so the file has pages that are not in use. If o allows a redo log, a crash leaves the last changes in it.
+func newLetters(t *testing.T, o Options, closed bool) (path string, letters map[string][]byte) {
 	t.Helper()
 	path = filepath.Join(t.TempDir(), "holdmail.db")
-	o := smallOptions()
 	c := clock.NewFake(time.Now())
 	o.Clock = c
 	s := mustOpen(t, path, o)
 	letters = map[string][]byte{}
 	for i := range 150 {
+		if i == 145 {
+			s.commitOverlay(t)
+		}
 		c.Advance(time.Millisecond)
 		to := []string{salvageOwners[i%3]}
 		if i%7 == 0 {
@@ -57,6 +59,7 @@ func newLetters(t *testing.T, closed bool) (path string, letters map[string][]by
 			}
 		}
 	}
+	s.wantOverlay(t)
 	if closed {
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
@@ -111,8 +114,12 @@ func mustSalvage(t testing.TB, path string) (got map[string][]byte, lost []strin
 }
 
 func TestSalvageOfAWholeStoreLosesNothing(t *testing.T) {
+	bothWays(t, testSalvageOfAWholeStoreLosesNothing)
+}
+
+func testSalvageOfAWholeStoreLosesNothing(t *testing.T, o Options) {
 	for _, closed := range []bool{true, false} {
-		path, letters := newLetters(t, closed)
+		path, letters := newLetters(t, o, closed)
 		got, lost := mustSalvage(t, path)
 		if !maps.EqualFunc(got, letters, bytes.Equal) || len(lost) > 0 {
 			t.Errorf("closed %v: %d of %d messages, and lost %q", closed, len(got), len(letters), lost)
@@ -145,11 +152,13 @@ func TestSalvageOfEveryVersion(t *testing.T) {
 }
 
 // Without the page that leads to them, leaves are found by reading the whole file.
-func TestSalvageWithoutBranches(t *testing.T) {
-	path, letters := newLetters(t, false)
+func TestSalvageWithoutBranches(t *testing.T) { bothWays(t, testSalvageWithoutBranches) }
+
+func testSalvageWithoutBranches(t *testing.T, o Options) {
+	path, letters := newLetters(t, o, false)
 	damage(t, path, func(raw []byte) []byte {
 		for at := 2 * pageBytes; at < len(raw); at += pageBytes {
-			if raw[at+8] == 1 {
+			if isBranchPage(raw, at/pageBytes) {
 				clear(raw[at:][:pageBytes])
 			}
 		}
@@ -167,8 +176,10 @@ func TestSalvageWithoutBranches(t *testing.T) {
 	}
 }
 
-func TestSalvageWithoutTheFirstPages(t *testing.T) {
-	path, letters := newLetters(t, false)
+func TestSalvageWithoutTheFirstPages(t *testing.T) { bothWays(t, testSalvageWithoutTheFirstPages) }
+
+func testSalvageWithoutTheFirstPages(t *testing.T, o Options) {
+	path, letters := newLetters(t, o, false)
 	damage(t, path, func(raw []byte) []byte { clear(raw[:2*pageBytes]); return raw })
 	got, lost := mustSalvage(t, path)
 	if !maps.EqualFunc(got, letters, bytes.Equal) || len(lost) != 1 {
@@ -177,7 +188,7 @@ func TestSalvageWithoutTheFirstPages(t *testing.T) {
 }
 
 func TestSalvageChangesNoFileThatExists(t *testing.T) {
-	path, _ := newLetters(t, true)
+	path, _ := newLetters(t, smallOptions(), true)
 	if _, err := Salvage(t.Context(), path, path, smallOptions(), func(string) {}); err == nil || !strings.Contains(err.Error(), "exists already") {
 		t.Errorf("Salvage to a file that exists = %v", err)
 	}
@@ -233,8 +244,10 @@ func corrupt(random *rand.Rand, raw, older []byte) []byte {
 }
 
 // Whatever is damaged: opening, fetching, removing, depositing and salvaging end, and no wrong body is delivered.
-func TestRandomDamage(t *testing.T) {
-	crashed, letters := newLetters(t, false)
+func TestRandomDamage(t *testing.T) { bothWays(t, testRandomDamage) }
+
+func testRandomDamage(t *testing.T, o Options) {
+	crashed, letters := newLetters(t, o, false)
 	raw, err := os.ReadFile(crashed)
 	if err != nil {
 		t.Fatal(err)
@@ -251,7 +264,9 @@ func TestRandomDamage(t *testing.T) {
 }
 
 // openCopy opens a store in memory whose file has this content. It does not verify the file.
-func openCopy(raw []byte) (*Store, error) {
+func openCopy(raw []byte) (*Store, error) { return openCopyWith(raw, smallOptions()) }
+
+func openCopyWith(raw []byte, o Options) (*Store, error) {
 	f, err := createInMemory()
 	if err != nil {
 		return nil, err
@@ -259,7 +274,7 @@ func openCopy(raw []byte) (*Store, error) {
 	if _, err := f.Write(raw); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	s, err := openFile(fmt.Sprint("/proc/self/fd/", f.Fd()), smallOptions())
+	s, err := openFile(fmt.Sprint("/proc/self/fd/", f.Fd()), o)
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
@@ -277,8 +292,10 @@ func mustOpenCopy(t *testing.T, raw []byte) *Store {
 }
 
 // The disk damages pages while the store is open, so nothing has verified them.
-func TestRandomDamageOfARunningStore(t *testing.T) {
-	closed, letters := newLetters(t, true)
+func TestRandomDamageOfARunningStore(t *testing.T) { bothWays(t, testRandomDamageOfARunningStore) }
+
+func testRandomDamageOfARunningStore(t *testing.T, o Options) {
+	closed, letters := newLetters(t, o, true)
 	raw, err := os.ReadFile(closed)
 	if err != nil {
 		t.Fatal(err)
@@ -286,7 +303,9 @@ func TestRandomDamageOfARunningStore(t *testing.T) {
 	older := changed(t, raw)
 	for _, seed := range damageSeeds() {
 		random := rand.New(rand.NewPCG(seed, 17))
-		s := mustOpenCopy(t, raw)
+		s, err := openCopyWith(raw, o)
+		must(t, err)
+		s.beginOverlay(t)
 		now, err := os.ReadFile(s.path)
 		if err != nil {
 			t.Fatal(err)
@@ -302,6 +321,7 @@ func TestRandomDamageOfARunningStore(t *testing.T) {
 // pagesInUse returns the branches and leaves that are not free.
 func pagesInUse(t *testing.T, s *Store) (ids []int) {
 	t.Helper()
+	s.commitOverlay(t)
 	err := s.db.View(func(tx *bbolt.Tx) error {
 		for id := 2; ; id++ {
 			p, err := tx.Page(id)
@@ -323,7 +343,7 @@ func pagesInUse(t *testing.T, s *Store) (ids []int) {
 // A disk that loses a write has an old page in the place. bbolt would follow some of them in a circle, and miss keys or
 // come back to where it was in others.
 func TestPagesInAWrongPlaceCostOnlyWhatWasThere(t *testing.T) {
-	closed, letters := newLetters(t, true)
+	closed, letters := newLetters(t, smallOptions(), true)
 	raw, err := os.ReadFile(closed)
 	if err != nil {
 		t.Fatal(err)

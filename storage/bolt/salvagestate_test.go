@@ -17,12 +17,13 @@ import (
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
+	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 	"github.com/holdmail/holdmail/storage/clock"
 )
 
-// moment is a store in use, between two commits.
+// moment is a store in use, between two changes.
 type moment struct {
-	pages [][]byte          // the first MiB of the file; moments share the pages that are equal
+	pages [][]byte          // the start of the file, with all pages in use; moments share the pages that are equal
 	mail  map[string][]byte // the bodies by id
 }
 
@@ -32,12 +33,12 @@ func (m moment) file() []byte { return slices.Concat(m.pages...) }
 // pagePool keeps each distinct page once, under its content.
 type pagePool map[string][]byte
 
-// read returns the pages in the first MiB of a file.
-func (p pagePool) read(t testing.TB, path string) (found [][]byte) {
+// read returns the pages in the first bytes of a file.
+func (p pagePool) read(t testing.TB, path string, size int) (found [][]byte) {
 	t.Helper()
 	file, err := os.ReadFile(path)
 	must(t, err)
-	for page := range slices.Chunk(file[:min(len(file), 1<<20)], pageBytes) {
+	for page := range slices.Chunk(file[:min(len(file), size)], pageBytes) {
 		if p[string(page)] == nil {
 			p[string(page)] = bytes.Clone(page)
 		}
@@ -47,14 +48,17 @@ func (p pagePool) read(t testing.TB, path string) (found [][]byte) {
 }
 
 // liveHistory returns a store after each of its deposits and removals. The seed also chooses the sizes, whether mail is
-// removed, and whether time passes.
-func liveHistory(t *testing.T, seed uint64) (all []moment) {
-	r, now, o := rand.New(rand.NewPCG(seed, 1)), clock.NewFake(time.Now()), smallOptions()
+// removed, and whether time passes. If o allows a redo log, that has up to three changes at a time.
+func liveHistory(t *testing.T, o Options, seed uint64) (all []moment) {
+	r, now := rand.New(rand.NewPCG(seed, 1)), clock.NewFake(time.Now())
 	o.Clock = now
 	path := t.TempDir() + "/holdmail.db"
 	s := mustOpen(t, path, o)
 	mail, waiting, pool := map[string][]byte{}, []string{}, pagePool{}
 	for i := range 40 {
+		if i%3 == 0 {
+			s.commitOverlay(t)
+		}
 		now.Advance(time.Duration(seed%2) * time.Millisecond)
 		if seed%3 == 0 && i > 10 && r.IntN(3) == 0 {
 			at := r.IntN(len(waiting))
@@ -67,7 +71,7 @@ func liveHistory(t *testing.T, seed uint64) (all []moment) {
 			id := s.mustAdd(t, body, "ann")[0]
 			mail[id], waiting = body, append(waiting, id)
 		}
-		all = append(all, moment{pool.read(t, path), maps.Clone(mail)})
+		all = append(all, moment{pool.read(t, path, 1<<20+max(s.opts.redoBytes, 0)), maps.Clone(mail)})
 	}
 	return all
 }
@@ -92,6 +96,14 @@ func lacking(t *testing.T, s *Store, during []moment) (n int) {
 }
 
 func TestACopyOfAStoreInUseIsDamagedAndSalvageHelps(t *testing.T) {
+	bothWays(t, testACopyOfAStoreInUseIsDamagedAndSalvageHelps)
+}
+
+func testACopyOfAStoreInUseIsDamagedAndSalvageHelps(t *testing.T, o Options) {
+	step := 2
+	if o.isLogged() { // its files are larger
+		step = sized(5, 1)
+	}
 	splice := func(first, rest moment) []byte {
 		return slices.Concat(first.file()[:2*pageBytes], rest.file()[2*pageBytes:])
 	}
@@ -116,8 +128,8 @@ func TestACopyOfAStoreInUseIsDamagedAndSalvageHelps(t *testing.T) {
 			t.Parallel()
 			refused := 0
 			for seed := range uint64(4) {
-				all := liveHistory(t, seed)
-				for from := 15; from < 30; from += 2 {
+				all := liveHistory(t, o, seed)
+				for from := 15; from < 30; from += step {
 					during := all[from : from+2+from%9]
 					what, file := fmt.Sprint("seed ", seed, " from ", from), tt.copy(during)
 					if s, err := Open(writeStore(t, file), smallOptions()); err != nil {
@@ -156,7 +168,11 @@ func TestSalvageTrustsAWholeStore(t *testing.T) {
 }
 
 func TestSalvageCopiesMailWithoutAnyRoot(t *testing.T) {
-	all := liveHistory(t, 1)
+	bothWays(t, testSalvageCopiesMailWithoutAnyRoot)
+}
+
+func testSalvageCopiesMailWithoutAnyRoot(t *testing.T, o Options) {
+	all := liveHistory(t, o, 1)
 	last := all[len(all)-1:]
 	file := last[0].file()
 	for page := range slices.Chunk(file, pageBytes) {
@@ -183,12 +199,19 @@ func (r badStart) ReadAt(b []byte, at int64) (int, error) {
 }
 
 func TestSalvageGoesOnWithoutAFirstPageThatTheDiskCannotRead(t *testing.T) {
-	all := liveHistory(t, 1)
+	bothWays(t, testSalvageGoesOnWithoutAFirstPageThatTheDiskCannotRead)
+}
+
+func testSalvageGoesOnWithoutAFirstPageThatTheDiskCannotRead(t *testing.T, o Options) {
+	all := liveHistory(t, o, 1)
 	last, to := all[len(all)-1:], t.TempDir()+"/new.db"
 	file := last[0].file()
 	s := newSalvager(t.Context(), badStart{bytes.NewReader(file)}, int64(len(file)), smallOptions(), func(string) {})
 	must(t, s.findRoot())
+	logs, err := redo.Find(t.Context(), s.old, s.size)
+	must(t, err)
 	s.findHead()
+	s.addRedo(logs)
 	must(t, s.create(to, smallOptions()))
 	if n := lacking(t, mustOpen(t, to, smallOptions()), last); n > 0 {
 		t.Errorf("the salvaged store lacks %d messages, want none", n)

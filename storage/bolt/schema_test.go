@@ -257,6 +257,7 @@ func wantKinds(t *testing.T, path bucketPath, b *bbolt.Bucket) error {
 	return b.ForEach(func(name, value []byte) error {
 		path := append(slices.Clip(path), name)
 		switch {
+		case len(path) == 1 && bytes.Equal(name, redoBucket): // the tools take in its changes
 		case slices.ContainsFunc(kinds(), func(k kind) bool { return slices.EqualFunc(k.path, path, bytes.Equal) }):
 		case value == nil && slices.ContainsFunc(kinds(), func(k kind) bool { return len(k.path) > len(path) && bytes.Equal(k.path[len(path)-1], name) }):
 			return wantKinds(t, path, b.Bucket(name))

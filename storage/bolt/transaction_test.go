@@ -9,12 +9,17 @@ import (
 )
 
 func TestWhateverATaskWritesIsCommitted(t *testing.T) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
+	bothWays(t, testWhateverATaskWritesIsCommitted)
+}
+
+func testWhateverATaskWritesIsCommitted(t *testing.T, o Options) {
+	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
+	s.beginOverlay(t)
 	key := []byte("key")
 	for _, tt := range []struct {
-		name    string
-		work    func(*txn) error
-		commits int
+		name   string
+		work   func(*txn) error
+		writes int
 	}{
 		{"reading", func(t *txn) error { rowsOf(t.tx).Get(key); return nil }, 0},
 		{"deleting nothing", func(t *txn) error { return rowsOf(t.tx).Delete(key) }, 0},
@@ -24,16 +29,19 @@ func TestWhateverATaskWritesIsCommitted(t *testing.T) {
 		{"a new bucket", func(t *txn) error { return bucketPath{key}.create(t.tx) }, 1},
 		{"deleting a bucket", func(t *txn) error { return t.tx.Top().DeleteBucket(key) }, 1},
 	} {
-		before := transaction(t, s.db)
-		must(t, s.writer.do(t.Context(), &task{work: tt.work}))
-		if got := transaction(t, s.db) - before; got != tt.commits {
-			t.Errorf("%s: %d commits, want %d", tt.name, got, tt.commits)
+		if got := s.countWrites(t, func() { must(t, s.writer.do(t.Context(), &task{work: tt.work})) }); got != tt.writes {
+			t.Errorf("%s: %d commits and records, want %d", tt.name, got, tt.writes)
 		}
 	}
 }
 
 func TestARefusalWithRollbackKeepsNothing(t *testing.T) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
+	bothWays(t, testARefusalWithRollbackKeepsNothing)
+}
+
+func testARefusalWithRollbackKeepsNothing(t *testing.T, o Options) {
+	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
+	s.beginOverlay(t)
 	err := s.writer.do(t.Context(), &task{work: func(t *txn) error {
 		return cmp.Or(rowsOf(t.tx).Put([]byte("key"), encodeRow([]byte("key"), []byte("value"))), withRollback(storage.ErrFull))
 	}})

@@ -11,15 +11,17 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 const diskTimeout = 30 * time.Second
 
-func openWatched(t *testing.T) *Store {
+func openWatched(t *testing.T, o Options) *Store {
 	t.Helper()
-	o := smallOptions()
 	o.DiskTimeout = diskTimeout
-	return mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
+	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
+	s.beginOverlay(t)
+	return s
 }
 
 // addSlowly deposits a body for ann, in a commit that ends after a delay.
@@ -36,8 +38,12 @@ func (s *Store) addSlowly(t *testing.T, body []byte, delay time.Duration) error 
 }
 
 func TestACommitThatStallsInBothSyncsIsNoFailure(t *testing.T) {
+	bothWays(t, testACommitThatStallsInBothSyncsIsNoFailure)
+}
+
+func testACommitThatStallsInBothSyncsIsNoFailure(t *testing.T, o Options) {
 	synctest.Test(t, func(t *testing.T) {
-		s := openWatched(t)
+		s := openWatched(t, o)
 		if err := errors.Join(s.addSlowly(t, []byte("slow"), 20*time.Second), s.Mailbox().Ready(t.Context())); err != nil {
 			t.Error(err)
 		}
@@ -45,8 +51,12 @@ func TestACommitThatStallsInBothSyncsIsNoFailure(t *testing.T) {
 }
 
 func TestAllCallersLeaveACommitThatHangsAndItEndsWhole(t *testing.T) {
+	bothWays(t, testAllCallersLeaveACommitThatHangsAndItEndsWhole)
+}
+
+func testAllCallersLeaveACommitThatHangsAndItEndsWhole(t *testing.T, o Options) {
 	synctest.Test(t, func(t *testing.T) {
-		s, began := openWatched(t), time.Now()
+		s, began := openWatched(t, o), time.Now()
 		deposit := func() error {
 			_, err := s.Mailbox().Add(t.Context(), storage.Envelope{Recipients: []string{"ann"}, Body: []byte("refused")})
 			return err
@@ -91,7 +101,7 @@ func TestAllCallersLeaveACommitThatHangsAndItEndsWhole(t *testing.T) {
 // The writer of a 32-bit program waits for the whole copy.
 func TestWaitingForACopyIsNoFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := openWatched(t)
+		s := openWatched(t, smallOptions())
 		for range 8 {
 			s.mustAdd(t, make([]byte, stepBytes), "bob")
 		}
@@ -113,7 +123,11 @@ func TestWaitingForACopyIsNoFailure(t *testing.T) {
 }
 
 func TestNoMailGoesIntoAFileThatWasRemoved(t *testing.T) {
-	s := openWatched(t)
+	bothWays(t, testNoMailGoesIntoAFileThatWasRemoved)
+}
+
+func testNoMailGoesIntoAFileThatWasRemoved(t *testing.T, o Options) {
+	s := openWatched(t, o)
 	if err := os.Remove(s.path); err != nil {
 		t.Fatal(err)
 	}
@@ -137,13 +151,13 @@ func TestAStoreFindsItsFileAfterAChangeOfTheWorkingDirectory(t *testing.T) {
 	s.mustAdd(t, []byte("mail"), "ann")
 }
 
-// lateDeposit is a deposit for ann in storage.FollowThrough, whose commit calls a function when it is on the disk.
+// lateDeposit is a deposit for ann in storage.FollowThrough, which first passes its transaction to a function.
 type lateDeposit struct {
 	answer  error      // what FollowThrough has returned
 	outcome chan error // what the engine has returned
 }
 
-func depositLate(t *testing.T, s *Store, committed func()) lateDeposit {
+func depositLate(t *testing.T, s *Store, prepare func(*layered.Tx)) lateDeposit {
 	t.Helper()
 	d, err := s.newDeposit([]storage.Envelope{{Recipients: []string{"ann"}, Body: []byte("late")}})
 	if err != nil {
@@ -154,7 +168,7 @@ func depositLate(t *testing.T, s *Store, committed func()) lateDeposit {
 	late := lateDeposit{outcome: make(chan error, 1)}
 	_, late.answer = storage.FollowThrough(ctx, func(ctx context.Context) (struct{}, error) {
 		err := s.add(ctx, d.task(func(t *txn) error {
-			t.tx.OnDurable(committed)
+			prepare(t.tx)
 			return t.deposit(d)
 		}))
 		late.outcome <- err
@@ -164,10 +178,14 @@ func depositLate(t *testing.T, s *Store, committed func()) lateDeposit {
 }
 
 func TestACommitThatHangsReportsItsOutcomeLater(t *testing.T) {
+	bothWays(t, testACommitThatHangsReportsItsOutcomeLater)
+}
+
+func testACommitThatHangsReportsItsOutcomeLater(t *testing.T, o Options) {
 	synctest.Test(t, func(t *testing.T) {
 		const hang = 20 * time.Minute
-		s, began := openWatched(t), time.Now()
-		late := depositLate(t, s, func() { time.Sleep(hang) })
+		s, began := openWatched(t, o), time.Now()
+		late := depositLate(t, s, func(tx *layered.Tx) { tx.OnDurable(func() { time.Sleep(hang) }) })
 		if !errors.Is(late.answer, storage.ErrNotAnswering) || time.Since(began) != diskTimeout {
 			t.Errorf("the answer: %v after %v; want %v after %v", late.answer, time.Since(began), storage.ErrNotAnswering, diskTimeout)
 		}
@@ -181,22 +199,26 @@ func TestACommitThatHangsReportsItsOutcomeLater(t *testing.T) {
 }
 
 func TestACommitThatFailsReportsWhetherItIsOnTheDisk(t *testing.T) {
+	bothWays(t, testACommitThatFailsReportsWhetherItIsOnTheDisk)
+}
+
+func testACommitThatFailsReportsWhetherItIsOnTheDisk(t *testing.T, o Options) {
 	for name, tt := range map[string]struct {
-		options   Options
-		committed func()
-		stored    int
+		failingOpens int64
+		prepare      func(*layered.Tx)
+		stored       int
 	}{
-		"it is":     {smallOptions(), func() { panic("the sync has failed") }, 1},
-		"it is not": {failingOpens(1), func() {}, 0},
+		"it is": {0, func(tx *layered.Tx) {
+			tx.NeedCommit()
+			tx.OnDurable(func() { panic("the sync has failed") })
+		}, 1},
+		"it is not": {1, func(*layered.Tx) {}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "holdmail.db")
-			if err := mustOpen(t, path, smallOptions()).Close(); err != nil {
-				t.Fatal(err)
-			}
 			synctest.Test(t, func(t *testing.T) {
-				s := mustOpen(t, path, tt.options)
-				late := depositLate(t, s, tt.committed)
+				s := openFailing(t, path, o, tt.failingOpens, func(s *Store) { s.mustAdd(t, []byte("earlier"), "bob") })
+				late := depositLate(t, s, tt.prepare)
 				if !errors.Is(late.answer, storage.ErrReopening) {
 					t.Errorf("the answer: %v; want %v", late.answer, storage.ErrReopening)
 				}
@@ -204,6 +226,7 @@ func TestACommitThatFailsReportsWhetherItIsOnTheDisk(t *testing.T) {
 				if stored := listIDs(t, s, "ann"); len(stored) != tt.stored || (err == nil) != (tt.stored == 1) {
 					t.Errorf("the outcome is %v, and the mailbox has %q; want %d messages, and an error only without one", err, stored, tt.stored)
 				}
+				wantMail(t, s, "bob", []byte("earlier"))
 			})
 		})
 	}
