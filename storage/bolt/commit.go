@@ -141,7 +141,7 @@ func (w *writer) commitAfterExpiry(t *task) {
 
 // commitOwn commits a task of the leader itself, which needs the given number of pages.
 func (w *writer) commitOwn(pages int64, work func(*txn) error) error {
-	t := &task{ctx: context.Background(), outcome: make(chan error, 1), pages: pages, work: work}
+	t := &task{ctx: context.Background(), outcome: make(chan error, 1), pages: pages, bytes: int(pages) * pageBytes, work: work}
 	w.commitTogether([]*task{t}, w.failNoSpace)
 	return <-t.outcome
 }

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/internal/sparsetest"
@@ -271,6 +272,16 @@ func testFailedTaskDoesNotFailItsBatch(t *testing.T, o Options) {
 	}
 	if got, err := s.Recount(t.Context()); err != nil || got.Messages != 4 {
 		t.Errorf("the totals are %+v, %v; want 4 messages", got, err)
+	}
+}
+
+// The bound for the pages of an overlay is four times its size, and must not be applied to the log itself.
+func TestANewLogMakesTheFileGrowByItsOwnSize(t *testing.T) {
+	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
+	before := s.writer.space.Size()
+	s.beginOverlay(t)
+	if grown := s.writer.space.Size() - before; grown > redo.Size {
+		t.Errorf("the file has grown by %d bytes, want at most %d", grown, redo.Size)
 	}
 }
 
