@@ -14,7 +14,12 @@ import (
 
 func open(t testing.TB, path string, o storage.Options) storagetest.Engine {
 	t.Helper()
-	s, err := bolt.Open(path, bolt.Options{Options: o})
+	return openWith(t, path, bolt.Options{Options: o})
+}
+
+func openWith(t testing.TB, path string, o bolt.Options) storagetest.Engine {
+	t.Helper()
+	s, err := bolt.Open(path, o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,9 +75,15 @@ func TestMemoryHooks(t *testing.T) { storagetest.RunHooks(t, openMemory) }
 
 // durable returns a place for a store that is stopped, crashed and opened again.
 func durable(t testing.TB) storagetest.Durable {
+	return durableWith(t, func(o bolt.Options) bolt.Options { return o })
+}
+
+func durableWith(t testing.TB, change func(bolt.Options) bolt.Options) storagetest.Durable {
 	path := filepath.Join(t.TempDir(), "holdmail.db")
 	return storagetest.Durable{
-		Open:  func(t testing.TB, o storage.Options) storagetest.Engine { return open(t, path, o) },
+		Open: func(t testing.TB, o storage.Options) storagetest.Engine {
+			return openWith(t, path, change(bolt.Options{Options: o}))
+		},
 		Crash: func(t testing.TB) { replaceByCopy(t, path) },
 		Damage: func(t testing.TB, text string) {
 			raw, err := os.ReadFile(path)
@@ -92,6 +103,39 @@ func TestBoltExpired(t *testing.T) { storagetest.RunExpired(t, openNew, durable)
 func TestBoltRestarts(t *testing.T) { storagetest.RunDurable(t, durable) }
 
 func TestBoltHooksRestarts(t *testing.T) { storagetest.RunDurableHooks(t, durable) }
+
+// A store in memory has no redo log, so the tests above have run the other suites without one.
+func TestBoltWithoutALog(t *testing.T) {
+	durable := func(t testing.TB) storagetest.Durable { return durableWith(t, bolt.OptionsWithoutLog) }
+	storagetest.RunTransfers(t, openMemory)
+	storagetest.RunRows(t, openMemory)
+	storagetest.RunPolicyRoom(t, openMemory)
+	storagetest.RunExpired(t, openMemory, durable)
+	storagetest.RunDurable(t, durable)
+	storagetest.RunDurableHooks(t, durable)
+}
+
+// Records and commits take turns, so most calls find a part of the store in the overlay and a part in the file.
+func TestBoltWithALogOfTwoRecords(t *testing.T) {
+	open := func(t testing.TB, o storage.Options) storagetest.Engine {
+		s, err := bolt.OpenMemoryWithLog(bolt.OptionsWithShortLog(bolt.Options{Options: o}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return engine(t, s)
+	}
+	durable := func(t testing.TB) storagetest.Durable { return durableWith(t, bolt.OptionsWithShortLog) }
+	storagetest.Run(t, open)
+	storagetest.RunTransfers(t, open)
+	storagetest.RunHooks(t, open)
+	storagetest.RunRows(t, open)
+	storagetest.RunNotes(t, open)
+	storagetest.RunPolicies(t, open)
+	storagetest.RunPolicyRoom(t, open)
+	storagetest.RunExpired(t, open, durable)
+	storagetest.RunDurable(t, durable)
+	storagetest.RunDurableHooks(t, durable)
+}
 
 // replaceByCopy replaces the file by a copy. The copy is what a crash at this moment would
 // leave, because a store that has the old file open can no longer change it.
