@@ -276,6 +276,13 @@ func newLoggedWorkload(t *testing.T) *workload {
 	return w
 }
 
+// newShortLog returns a store with records of one, two and one blocks in a log of six.
+func newShortLog(t *testing.T) *workload {
+	w := newWorkload(t, 6)
+	w.do(w.add("first", 1000, "ann"), w.add("second", 5000, "bob"), w.add("third", 1000, "cid"))
+	return w
+}
+
 // crash returns what a kill would leave of the file.
 func (w *workload) crash() []byte { return bytesOf(w.t, w.path) }
 

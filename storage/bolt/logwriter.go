@@ -110,11 +110,14 @@ func (w *writer) createRedo() {
 	s.redo = &liveRedo{writer: log}
 	err := guard.Do(func() error {
 		return w.commitOwn(need, func(t *txn) error {
+			if !s.redo.isOpen() { // an earlier try has failed, and no head would name the log
+				return nil
+			}
 			t.tx.NeedCommit()
 			return putRedo(t.tx, content)
 		})
 	})
-	if err == nil {
+	if err == nil && s.redo.isOpen() {
 		err = s.viewNow(w.findRedo)
 	}
 	if err != nil {

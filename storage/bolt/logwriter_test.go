@@ -63,7 +63,7 @@ func TestATaskThatChangesNothingLeavesTheLogAndTheFileAlone(t *testing.T) {
 }
 
 func TestProbeCommitsTheOverlayOnce(t *testing.T) {
-	w := newLoggedWorkload(t)
+	w := newShortLog(t)
 	before := w.writer.committed
 	must(t, w.Probe(t.Context()))
 	if w.overlay.Load() != nil || w.writer.committed != before+1 || !w.redo.isOpen() {
