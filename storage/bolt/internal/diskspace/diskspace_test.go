@@ -33,7 +33,7 @@ func TestZerosAreWrittenOnlyAheadOfSmallCommits(t *testing.T) {
 				b, err := tx.CreateBucket(binary.BigEndian.AppendUint64(nil, i))
 				check(t, err)
 				check(t, b.Put([]byte("key"), value))
-				return d.WriteAhead(tx)
+				return d.WriteAhead(tx.Size())
 			}))
 		}
 		check(t, db.View(func(tx *bbolt.Tx) error {
