@@ -139,6 +139,7 @@ type salvager struct {
 	headIsEarlier bool       // the head is that of the commit before the root
 	lostChanges   bool       // a record of the redo log is missing, so the totals in the head may be wrong
 	lacksCommit   bool       // commits may be missing between the root and the redo log
+	logIsDoubtful bool       // the root has a new redo log, and its commit may not have ended
 	version       int        // the old store's schema version
 	to            *Store
 	lost          func(string)

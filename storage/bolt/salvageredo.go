@@ -37,6 +37,9 @@ func (s *salvager) addRedo(found []redo.Place) {
 	if secret == nil && newest.changes != nil {
 		s.lost("the key of the redo log: the last changes before the crash are copied unverified")
 	}
+	if s.logIsDoubtful && newest.changes == nil { // it was never whole, so it had no record
+		newest.lost = false
+	}
 	if s.lostChanges = newest.lost || s.value(s.head, lostKey) != nil; s.lostChanges {
 		s.lost("some of the last changes before a crash, so mail may be missing, or be back")
 	}

@@ -44,7 +44,7 @@ func (s *salvager) findRoot() error {
 	}
 	switch {
 	case named >= 0 && s.compareRoots(newest, s.root) > 0 && s.isWholeState(newest):
-		s.root = newest
+		s.root, s.logIsDoubtful = newest, s.bucket(s.root, redoBucket).Missing()
 	case named < 0:
 		s.root = newest
 	}
@@ -96,11 +96,14 @@ func (s *salvager) compareRoots(a, b pages.Tree) int {
 }
 
 // isWholeState reports whether all buckets of a root can be read, and agree with its head. A commit that a crash has
-// interrupted may lack pages.
+// interrupted may lack pages or sectors.
 func (s *salvager) isWholeState(root pages.Tree) bool {
 	head := s.headOf(root)
 	mail, index := s.countMail(root)
 	if !s.isWhole(head) || !mail.is(s.totals(head, totalsKey)) || !index.is(mail) || !s.hasAllDeliveries(root, head) {
+		return false
+	}
+	if !s.hasWholeRecords(root, logBucket, len(sequenceKey(0))) || !s.hasWholeRecords(root, hookLogBucket, len(ids.Delivery{})) {
 		return false
 	}
 	return !slices.ContainsFunc(kinds(), func(k kind) bool {
@@ -110,6 +113,18 @@ func (s *salvager) isWholeState(root pages.Tree) bool {
 		}
 		return err != nil || !s.count(t, func(e pages.Element) (storage.Totals, error) { return storage.Totals{}, k.check(e.Key, e.Value) }).whole
 	})
+}
+
+// hasWholeRecords reports whether each record of a log, and its body, match their checksums.
+func (s *salvager) hasWholeRecords(root pages.Tree, bucket []byte, keyBytes int) bool {
+	l := salvagedLog{salvager: s, records: s.bucket(root, bucket)}
+	return s.count(l.records, func(e pages.Element) (none storage.Totals, err error) {
+		if e.Bucket != nil || len(e.Key) != keyBytes {
+			return none, nil
+		}
+		r, err := l.read(e, s.bucket(l.records, bodyKey(e.Key)))
+		return none, cmp.Or(err, r.checkHead(e.Key))
+	}).whole
 }
 
 // treeTotals is what a tree contains, or what the head says that it contains.
