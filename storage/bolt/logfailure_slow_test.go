@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -17,36 +18,52 @@ import (
 	"github.com/holdmail/holdmail/storage"
 )
 
-// failCall makes a change, whose write or sync with this number fails. It reports whether there were so many.
-func (d *watchedDisk) failCall(number int, errno unix.Errno, change func() error) (reached bool, err error) {
-	calls := 0
-	err = d.during(change, func(bool) unix.Errno {
-		if calls++; calls == number {
+// failCall makes a change, whose write or sync with this number fails. It returns for each call whether that is a sync.
+func (d *watchedDisk) failCall(number int, errno unix.Errno, change func() error) (calls []bool, err error) {
+	err = d.during(change, func(isSync bool) unix.Errno {
+		if calls = append(calls, isSync); len(calls) == number {
 			return errno
 		}
 		return 0
 	})
-	return calls >= number, err
+	return calls, err
+}
+
+// eachFailure calls test without a failure, and then with a failure of each call that it has made. The short form leaves
+// out most writes that no sync follows.
+func eachFailure(t *testing.T, name string, test func(t *testing.T, fail func(change func() error) error)) {
+	run := func(number int, errno unix.Errno) (calls []bool) {
+		t.Run(fmt.Sprint(name, ", call ", number, ", ", errno), func(t *testing.T) {
+			disk := watchDisk(t)
+			test(t, func(change func() error) (err error) {
+				calls, err = disk.failCall(number, errno, change)
+				return err
+			})
+		})
+		return calls
+	}
+	calls := run(0, 0)
+	if !slices.Contains(calls, true) {
+		t.Errorf("%s: got no sync", name)
+	}
+	for i := range calls {
+		if i%sized(8, 1) == 0 || slices.Contains(calls[i:min(i+2, len(calls))], true) {
+			run(i+1, unix.EIO)
+			run(i+1, unix.ENOSPC)
+		}
+	}
 }
 
 func TestAFailedWriteOrSyncLosesNothingAndRefusesNothingThatThenExists(t *testing.T) {
-	for name, prepare := range map[string]func(t *testing.T) (w *workload, size int){
-		"creating the log": func(t *testing.T) (*workload, int) { return newWorkloadWithoutLog(t, 6), 100 },
-		"a record":         func(t *testing.T) (*workload, int) { return newShortLog(t), 5000 },
-		"a full log":       func(t *testing.T) (*workload, int) { return newShortLog(t), 9000 },
-	} {
-		for _, errno := range []unix.Errno{unix.EIO, unix.ENOSPC} {
-			for number, reached := 1, true; reached; number++ {
-				reached = false
-				t.Run(fmt.Sprint(name, ", ", errno, ", call ", number), func(t *testing.T) {
-					disk := watchDisk(t)
-					w, size := prepare(t)
-					var err error
-					reached, err = disk.failCall(number, errno, w.add("doubtful", size, "ann"))
-					w.wantOutcome(err)
-				})
-			}
-		}
+	eachFailure(t, "creating the log", func(t *testing.T, fail func(func() error) error) {
+		w := newWorkloadWithoutLog(t, 6)
+		w.wantOutcome(fail(w.add("doubtful", 100, "ann")))
+	})
+	for name, size := range map[string]int{"a record": 5000, "a full log": 9000} {
+		eachFailure(t, name, func(t *testing.T, fail func(func() error) error) {
+			w := newShortLog(t)
+			w.wantOutcome(fail(w.add("doubtful", size, "ann")))
+		})
 	}
 }
 
@@ -85,30 +102,25 @@ func (w *workload) wantOutcome(err error) {
 }
 
 func TestAFailedWriteOrSyncOfTheStopOrTheReplayLosesNothing(t *testing.T) {
-	for _, name := range []string{"the stop", "the replay"} {
-		for _, errno := range []unix.Errno{unix.EIO, unix.ENOSPC} {
-			for number, reached := 1, true; reached; number++ {
-				reached = false
-				t.Run(fmt.Sprint(name, ", ", errno, ", call ", number), func(t *testing.T) {
-					disk, w := watchDisk(t), newShortLog(t)
-					change := w.Close
-					if name == "the replay" {
-						path := writeStore(t, w.crash())
-						change = func() error { w.Store = mustOpen(t, path, w.options); return nil }
-					}
-					reached, _ = disk.failCall(number, errno, change) // Close may report the failure
-					if name == "the replay" {
-						servedBy(t, w.Store).want(t, name, w.now())
-						must(t, w.Close())
-					}
-					s := mustOpen(t, w.path, w.options)
-					if servedBy(t, s).want(t, "the next start", w.now()); len(damageIn(t, s)) > 0 {
-						t.Errorf("the next start: got %q, want no damage", damageIn(t, s))
-					}
-				})
-			}
+	wantAll := func(t *testing.T, w *workload) {
+		s := mustOpen(t, w.path, w.options)
+		if servedBy(t, s).want(t, "the next start", w.now()); len(damageIn(t, s)) > 0 {
+			t.Errorf("the next start: got %q, want no damage", damageIn(t, s))
 		}
 	}
+	eachFailure(t, "the stop", func(t *testing.T, fail func(func() error) error) {
+		w := newShortLog(t)
+		_ = fail(w.Close) // it may report the failure
+		wantAll(t, w)
+	})
+	eachFailure(t, "the replay", func(t *testing.T, fail func(func() error) error) {
+		w := newShortLog(t)
+		path := writeStore(t, w.crash())
+		must(t, fail(func() (err error) { w.Store, err = Open(path, w.options); return err }))
+		servedBy(t, w.Store).want(t, "the start", w.now())
+		must(t, w.Close())
+		wantAll(t, w)
+	})
 }
 
 func TestTheOverlayIsServedWhileTheStoreIsReadOnly(t *testing.T) {

@@ -196,6 +196,9 @@ func (s *Store) start() error {
 	if err := s.betweenCommits(context.Background(), s.writer.checkpoint); err != nil {
 		s.opts.Log.Warn("the last changes before the crash stay in the redo log until the next commit", "cause", err)
 	}
+	if err := s.mendAfterLoss(context.Background()); err != nil {
+		s.opts.Log.Warn("what is left of the lost changes could not be mended", "cause", err)
+	}
 	s.forgetCopied(context.Background())
 	if err := s.adoptPolicies(); err != nil {
 		s.opts.Log.Warn("older delivery policies count as used until a later start", "cause", err)
