@@ -326,11 +326,22 @@ func TestAnEarlierFileEndsTheReceipts(t *testing.T) {
 	}
 }
 
-// A copy of a running relay's file is what a crash leaves.
+// A backup of a running relay is what a crash leaves if the redo log is empty.
 func TestAReceiptOutlastsACrash(t *testing.T) {
 	u := newUpload(t, "bolt")
 	u.sends("part 1", "part 2")
 	left := u.backup()
+	u.restart(func() { u.putBack(left) })
+	u.sends("part 3", "message")
+}
+
+func TestAReceiptOutlastsACrashWithItsMailInTheRedoLog(t *testing.T) {
+	u := newUpload(t, "bolt")
+	u.sends("part 1", "part 2")
+	content, err := os.ReadFile(engine.DataFile(u.config))
+	u.must(err)
+	left := filepath.Join(t.TempDir(), "crashed")
+	u.must(os.WriteFile(left, content, 0o600))
 	u.restart(func() { u.putBack(left) })
 	u.sends("part 3", "message")
 }
