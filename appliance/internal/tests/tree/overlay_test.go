@@ -31,8 +31,8 @@ func mayBypassTheOverlay() map[string]string {
 var (
 	// beginsTransaction matches the functions that may begin a transaction of bbolt.
 	beginsTransaction = regexp.MustCompile(`\.(Begin|View|Update|Batch)$|^updateHead$`)
-	// beginsNoBypass matches the functions among them that begin something else, or take the overlay.
-	beginsNoBypass = regexp.MustCompile(`\.(Watch|deliveries)\.Begin$|^layered\.(Begin|View)$`)
+	// beginsNoBypass matches the functions among them that do something else, or take the overlay.
+	beginsNoBypass = regexp.MustCompile(`\.(Watch|deliveries)\.Begin$|^crc32\.Update$|^layered\.(Begin|View)$`)
 )
 
 // Such a transaction would miss the changes in the redo log, or commit without them.
