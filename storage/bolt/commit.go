@@ -217,7 +217,7 @@ func (w *writer) tryCommit(tasks []*task, results []error) (failed int, err erro
 		return failed, err
 	}
 	w.expectCallers(tasks, time.Since(began))
-	w.wantsRedo = isSmall(tasks) && !t.forced
+	w.wantsRedo = isSmall(tasks) && !t.forced && slices.ContainsFunc(tasks, func(t *task) bool { return !t.isBookkeeping })
 	return failed, nil
 }
 

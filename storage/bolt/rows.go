@@ -9,11 +9,13 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
+	"github.com/holdmail/holdmail/storage/table"
 )
 
 // Rows implements storage.Rows. In the file, each value follows a checksum of itself and its key.
@@ -114,7 +116,7 @@ const rowPages = 3
 
 // Change implements storage.Rows.
 func (r *Rows) Change(ctx context.Context, c storage.RowChange) error {
-	change := &task{work: func(t *txn) error { return r.change(t, c) }}
+	change := &task{work: func(t *txn) error { return r.change(t, c) }, isBookkeeping: isLocal(c)}
 	if !c.Frees && len(c.Set)+len(c.Count) > 0 {
 		for _, row := range c.Set {
 			change.bytes += len(row.Value)
@@ -125,6 +127,12 @@ func (r *Rows) Change(ctx context.Context, c storage.RowChange) error {
 		return fmt.Errorf("changing rows: %w", err)
 	}
 	return nil
+}
+
+// isLocal reports whether a change writes only rows that begin with table.Local.
+func isLocal(c storage.RowChange) bool {
+	return !slices.ContainsFunc(c.Set, func(r storage.Row) bool { return !strings.HasPrefix(r.Key, table.Local) }) &&
+		!slices.ContainsFunc(c.Count, func(n storage.Count) bool { return !strings.HasPrefix(n.Key, table.Local) })
 }
 
 // change checks everything before it writes, because the writer commits what a refused task has written.

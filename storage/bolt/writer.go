@@ -41,6 +41,8 @@ type task struct {
 	pages int64 // the most pages that it may need; 0 for a task that frees pages
 	ctx   context.Context
 
+	isBookkeeping bool // an idle relay has such tasks too, so they are no reason to create a redo log
+
 	outcome chan error
 
 	alone func() error // takes the place of work if the task must run between two commits
