@@ -2,6 +2,7 @@ package bolt
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"runtime"
 	"slices"
@@ -340,9 +341,14 @@ func (w *writer) isClosed() bool {
 }
 
 // CheckWriting returns nil if a removal could be committed now. It waits for its turn as a removal
-// does, and writes nothing. It returns storage.ErrBroken if a restart may help.
+// does, and writes nothing. It returns storage.ErrBroken if a restart may help. It returns nil if a damaged page keeps
+// the overlay from being committed: the mail can still be read, and the next start would refuse the file.
 func (s *Store) CheckWriting(ctx context.Context) error {
-	return s.writer.do(ctx, &task{work: func(*txn) error { return nil }})
+	err := s.writer.do(ctx, &task{work: func(*txn) error { return nil }})
+	if errors.Is(err, errStuck{}) {
+		return nil
+	}
+	return err
 }
 
 // readyBytes is the free space that a small deposit needs.
