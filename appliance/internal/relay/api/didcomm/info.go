@@ -59,7 +59,10 @@ func (a *API) canFetch(ctx context.Context) error {
 
 // publicReason returns a description of err without details such as file names.
 func publicReason(err error) string {
-	for _, known := range []error{storage.ErrDiskFull, storage.ErrMemoryFull, storage.ErrReopening, storage.ErrBroken, storage.ErrNotReplicated, storage.ErrNotAnswering, storage.ErrUnavailable, storage.ErrClosed, storage.ErrFull, storage.ErrDamaged} {
+	if errors.Is(err, storage.ErrDamaged) && !errors.Is(err, storage.ErrUnavailable) { // no waiting or restart ends that
+		return storage.ErrDamaged.Error()
+	}
+	for _, known := range []error{storage.ErrDiskFull, storage.ErrMemoryFull, storage.ErrReopening, storage.ErrBroken, storage.ErrNotReplicated, storage.ErrNotAnswering, storage.ErrUnavailable, storage.ErrClosed, storage.ErrFull} {
 		if errors.Is(err, known) {
 			return known.Error()
 		}
