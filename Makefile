@@ -62,7 +62,7 @@ soak:
 # Cuts the power of a relay under load again and again, and checks its mail after each cut.
 powercuts:
 	sh .ci/prepare
-	HOLDMAIL_E2E_CUTS=$(or $(CUTS),1000) $(GO) test -tags slow -run 'TestPowerCuts$$' -count 1 -timeout 6h -v ./appliance/internal/tests/e2e
+	HOLDMAIL_E2E_CUTS=$(or $(CUTS),1000) $(GO) test -tags slow -run 'TestPowerCuts(WithSmallChanges)?$$' -count 1 -timeout 6h -v ./appliance/internal/tests/e2e
 
 # The checks that a change must pass.
 check:

@@ -17,7 +17,8 @@ import (
 // must have at each moment.
 type parcels struct {
 	owner   payloadOwner
-	history *history // of the cache, in which a set appears with its last chunk
+	history *history             // of the cache, in which a set appears with its last chunk
+	size    func(*rand.Rand) int // of a ciphertext
 
 	mu   sync.Mutex            // guards the rest
 	keys map[string]messageKey // of what may be in the cache, by message id
@@ -32,7 +33,7 @@ type chunkSet struct {
 }
 
 func newParcels(owner payloadOwner, now func() int) *parcels {
-	return &parcels{owner: owner, history: newHistory(now), keys: map[string]messageKey{}}
+	return &parcels{owner: owner, history: newHistory(now), size: payloadSize, keys: map[string]messageKey{}}
 }
 
 // payloadSize returns the size of a ciphertext. Some are so large that the relay stores them in several commits.
@@ -46,11 +47,11 @@ func payloadSize(rnd *rand.Rand) int {
 // send sends a message or a set. One set in four stays without its last chunk.
 func (p *parcels) send(r *relay, rnd *rand.Rand) error {
 	if rnd.IntN(2) == 0 {
-		message := p.owner.envelope(payloadSize(rnd), nil)
+		message := p.owner.envelope(p.size(rnd), nil)
 		return p.deliver(r, "an OpenPayload message", message)
 	}
 	set := new(chunkSet)
-	set.chunks, set.group = p.owner.chunks(2+rnd.IntN(3), payloadSize(rnd))
+	set.chunks, set.group = p.owner.chunks(2+rnd.IntN(3), p.size(rnd))
 	p.mu.Lock()
 	p.sets = append(p.sets, set)
 	p.mu.Unlock()

@@ -34,10 +34,15 @@ type poweredRelay struct {
 	parcels  *parcels
 	loads    int // so far; each has its own random numbers
 
+	ruler     wallet   // changes its policy all the time
+	traveller wallet   // its policy forwards all mail
+	forwarded *history // of the mail of traveller; nil without that policy
+
 	spent      []spentChallenge
 	registered int    // when the owner of the parcels was in the directory
 	backedUp   int    // when the first backup was complete
-	compaction change // when the relay began to compact its file, and when it had finished
+	restart    change // a start after which the relay compacts its file or replays its log, and when it had done that
+	kills      []int  // when the relay was killed; the power is cut there too
 }
 
 // spentChallenge is a challenge that must not work after a power cut at or after a position.
@@ -49,9 +54,9 @@ type spentChallenge struct {
 // newPoweredRelay returns a relay that is not started yet. Its binary is at program.
 func newPoweredRelay(t testing.TB, program string) *poweredRelay {
 	t.Helper()
-	p := &poweredRelay{disk: faultdisk.NewRecorded(t), brief: newWallet(t), backedUp: never}
+	p := &poweredRelay{disk: faultdisk.NewRecorded(t), brief: newWallet(t), ruler: newWallet(t), traveller: newWallet(t), backedUp: never}
 	p.history = newHistory(p.disk.Now)
-	owners := "*\n"
+	owners := "*\n" + p.traveller.DID + "\n"
 	for range 4 {
 		w := newWallet(t)
 		p.wallets = append(p.wallets, w)
@@ -83,23 +88,29 @@ func (p *poweredRelay) live(t testing.TB, written int) {
 			return bytes - size, fmt.Sprintf("%d bytes were written", size)
 		}
 	}
-	p.start(t)
-	p.register(t, 2_000)
-	p.parcels = newParcels(withCacheAt(t, p.relay), p.disk.Now)
-	p.registered = p.disk.Now()
+	p.begin(t)
 	p.load(t, hasWritten(written/2))
 	saved := challenge(t, p.relay)
 	p.stop(t)
 	command(t, "truncate", "--size", "+100M", filepath.Join(p.Dir, "holdmail.db")) // free space, as after a flood
-	p.compaction.sent = p.disk.Now()
+	p.restart.sent = p.disk.Now()
 	p.start(t)
 	p.spend(t, saved)
 	p.load(t, func() (int, string) {
 		return 1 - strings.Count(p.log.String(), "returned the free space in the store"), "the file is not compacted"
 	})
-	p.compaction.answered = p.disk.Now()
+	p.restart.answered = p.disk.Now()
 	p.load(t, hasWritten(written))
 	p.kill(t)
+}
+
+// begin starts the relay for the first time, and registers the hooks and the owner of the parcels.
+func (p *poweredRelay) begin(t testing.TB) {
+	t.Helper()
+	p.start(t)
+	p.register(t, 2_000)
+	p.parcels = newParcels(withCacheAt(t, p.relay), p.disk.Now)
+	p.registered = p.disk.Now()
 }
 
 // spend fetches with a challenge.
@@ -114,17 +125,23 @@ func (p *poweredRelay) spend(t testing.TB, challenge string) {
 // load uses the relay until no work is left.
 func (p *poweredRelay) load(t testing.TB, work func() (left int, reason string)) {
 	t.Helper()
+	p.runClients(t, work, false,
+		p.send, p.send, p.send, p.collect, p.sendBriefly, p.sendWebhook, p.collectWebhooks, p.backUp,
+		p.sendParcel, p.sendParcel, p.collectParcels)
+}
+
+// runClients calls each client again and again until no work is left. With kill, it kills the relay during their last calls.
+func (p *poweredRelay) runClients(t testing.TB, work func() (left int, reason string), kill bool, all ...func(*rand.Rand) error) {
+	t.Helper()
 	ctx, stop := context.WithCancel(t.Context())
 	p.loads++
 	var clients sync.WaitGroup
-	for n, client := range []func(*rand.Rand) error{
-		p.send, p.send, p.send, p.collect, p.sendBriefly, p.sendWebhook, p.collectWebhooks, p.backUp,
-		p.sendParcel, p.sendParcel, p.collectParcels,
-	} {
+	for n, client := range all {
 		rnd := rand.New(rand.NewPCG(seed(), uint64(100*p.loads+n)))
 		clients.Go(func() {
 			for ctx.Err() == nil {
-				if err := client(rnd); err != nil {
+				err := client(rnd)
+				if isCutOff := kill && ctx.Err() != nil; err != nil && !isCutOff {
 					t.Errorf("under load: %v", err)
 					return
 				}
@@ -139,18 +156,28 @@ func (p *poweredRelay) load(t testing.TB, work func() (left int, reason string))
 		return left, fmt.Sprintf("%s\n%s", reason, p.log)
 	})
 	stop()
+	if kill {
+		p.kill(t)
+	}
 	clients.Wait()
 	if t.Failed() {
 		t.Fatalf("%s", p.log)
 	}
 }
 
-// send deposits an envelope to one wallet or two.
+// send is like sendSmall, but one envelope in twenty has up to 60 KB more.
 func (p *poweredRelay) send(rnd *rand.Rand) error {
-	first, size := rnd.IntN(len(p.wallets)), 1_200+rnd.IntN(2_000)
 	if rnd.IntN(20) == 0 {
-		size += rnd.IntN(60_000)
+		return p.sendWithMore(rnd, rnd.IntN(60_000))
 	}
+	return p.sendSmall(rnd)
+}
+
+// sendSmall deposits an envelope to one wallet or two.
+func (p *poweredRelay) sendSmall(rnd *rand.Rand) error { return p.sendWithMore(rnd, 0) }
+
+func (p *poweredRelay) sendWithMore(rnd *rand.Rand, moreBytes int) error {
+	first, size := rnd.IntN(len(p.wallets)), 1_200+rnd.IntN(2_000)+moreBytes
 	to := []wallet{p.wallets[first]}
 	if rnd.IntN(4) == 0 {
 		to = append(to, p.wallets[(first+1)%len(p.wallets)])
@@ -198,7 +225,9 @@ func (p *poweredRelay) removePart(w wallet, mail []message) error {
 	if err == nil && removed != len(ids) {
 		err = fmt.Errorf("removed %d of %d", removed, len(ids))
 	}
-	p.history.removed(keys...)
+	if err == nil {
+		p.history.removed(keys...)
+	}
 	return err
 }
 

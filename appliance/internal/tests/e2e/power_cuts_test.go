@@ -22,7 +22,20 @@ import (
 // be true after the next start. HOLDMAIL_E2E_CUTS is the number of cuts.
 func TestPowerCuts(t *testing.T) {
 	t.Parallel()
-	cuts := sized(12, 100)
+	powerCutsOf(t, sized(12, 100), func(p *poweredRelay, t testing.TB) { p.live(t, 48<<20) })
+}
+
+// TestPowerCutsWithSmallChanges is TestPowerCuts for a relay that answers from its redo log. A large change is a commit,
+// which syncs the earlier records too, and would hide that they were not synced. The relay is also killed, so that
+// some cuts come while it replays the log.
+func TestPowerCutsWithSmallChanges(t *testing.T) {
+	t.Parallel()
+	powerCutsOf(t, sized(4, 100), func(p *poweredRelay, t testing.TB) { p.liveOnSmallChanges(t, sized(2, 6)) })
+}
+
+// powerCutsOf cuts the power in the lives of one relay or several.
+func powerCutsOf(t *testing.T, cuts int, live func(*poweredRelay, testing.TB)) {
+	t.Helper()
 	if n := os.Getenv("HOLDMAIL_E2E_CUTS"); n != "" {
 		var err error
 		if cuts, err = strconv.Atoi(n); err != nil {
@@ -31,22 +44,23 @@ func TestPowerCuts(t *testing.T) {
 	}
 	const cutsPerLoad = 100
 	for done := 0; done < cuts; done += cutsPerLoad {
-		powerCuts(t, seed()+uint64(done), min(cutsPerLoad, cuts-done))
+		powerCuts(t, seed()+uint64(done), min(cutsPerLoad, cuts-done), live)
 	}
 }
 
-func powerCuts(t *testing.T, seed uint64, n int) {
+func powerCuts(t *testing.T, seed uint64, n int, live func(*poweredRelay, testing.TB)) {
 	t.Helper()
 	failures := try(t, func(t testing.TB) {
 		p := newPoweredRelay(t, binary)
-		p.live(t, 48<<20)
+		live(p, t)
 		rnd := rand.New(rand.NewPCG(seed, 0))
 		c := faultdisk.NewCutter(p.disk)
 		var checks errgroup.Group
 		checks.SetLimit(4)
 		for _, at := range slices.Sorted(slices.Values(slices.Concat(
 			c.Moments(rnd, n-n/4, 0, c.End()),
-			c.Moments(rnd, n/4, p.compaction.sent, p.compaction.answered),
+			c.Moments(rnd, n/4, p.restart.sent, p.restart.answered),
+			p.kills,
 		))) {
 			content := c.Cut(at, rnd)
 			checks.Go(func() error {
@@ -58,7 +72,7 @@ func powerCuts(t *testing.T, seed uint64, n int) {
 		}
 		checks.Wait()
 		t.Logf("%d power cuts among %d writes and flushes; %d messages and webhooks; %d OpenPayload envelopes, and %d sets",
-			n, c.End(), len(p.history.items), p.parcels.history.countAccepted(), len(p.parcels.sets))
+			n+len(p.kills), c.End(), len(p.history.items), p.parcels.history.countAccepted(), len(p.parcels.sets))
 	})
 	if len(failures) > 0 {
 		t.Fatal(strings.Join(failures, "\n"))
@@ -69,10 +83,17 @@ func powerCuts(t *testing.T, seed uint64, n int) {
 // clients know.
 func (p *poweredRelay) checkAfter(t testing.TB, cut int, content faultdisk.Content) {
 	t.Helper()
+	p.checkDisk(t, cut, content.Mount(t))
+}
+
+// checkDisk is checkAfter for a folder that stands for the disk.
+func (p *poweredRelay) checkDisk(t testing.TB, cut int, disk string) {
+	t.Helper()
 	after := *p
 	after.relay = newRelay(t, p.settings...)
-	after.Dir = filepath.Join(content.Mount(t), "data")
+	after.Dir = filepath.Join(disk, "data")
 	after.checkBackups(t, cut)
+	awaitForwarded := after.expectForwarded(t, cut)
 	after.start(t)
 	for _, c := range p.spent {
 		if c.at <= cut {
@@ -82,6 +103,9 @@ func (p *poweredRelay) checkAfter(t testing.TB, cut int, content faultdisk.Conte
 	p.history.compare(t, cut, after.contents(t))
 	if p.registered <= cut {
 		p.parcels.audit(t, after.relay, cut)
+	}
+	if !t.Failed() { // it would wait long for lost mail
+		awaitForwarded()
 	}
 	after.kill(t)
 	checkRecount(t, after.relay)
@@ -117,9 +141,12 @@ func (p *poweredRelay) checkBackups(t testing.TB, cut int) {
 	}
 }
 
-// contents returns the keys of all messages and deliveries.
+// contents returns the keys of all messages and deliveries, and of the policy of the ruler.
 func (p *poweredRelay) contents(t testing.TB) (keys []messageKey) {
 	t.Helper()
+	if revision := p.revision(t); revision > 0 {
+		keys = append(keys, revisionKey(revision))
+	}
 	for _, w := range p.wallets {
 		mail, err := p.fetch(w)
 		if err != nil {
