@@ -1,0 +1,88 @@
+//go:build slow
+
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/tests/e2e/internal/faultdisk"
+)
+
+// depositsOnACard returns the flushes and the bytes that a card gets for each of n deposits of one sender.
+func depositsOnACard(t *testing.T, size, n int) (flushes, bytes float64) {
+	t.Helper()
+	card, r, mail := faultdisk.NewCard(t), newRelay(t, wide("HOLDMAIL_DISK_FLOOR=0")...), newMailing(t, size, 16)
+	r.Dir = filepath.Join(card.Dir, "data")
+	r.start(t)
+	sender := r.connections(t, 1)
+	const before = 16 // by then, each mailbox exists, and so does the redo log if the deposits are small
+	share(t, sender, before, mail.deposit)
+	got := card.Measure(t, func() {
+		share(t, sender, n, func(c *connection, i int) error { return mail.deposit(c, before+i) })
+	})
+	if err := mail.checkStored(t, r, before+n); err != nil {
+		t.Fatal(err)
+	}
+	flushes, bytes = float64(got.Flushes)/float64(n), float64(got.Bytes)/float64(n)
+	t.Logf("a deposit of %d bytes costs %.2f flushes and %.0f bytes", size, flushes, bytes)
+	if flushes < 1 {
+		t.Errorf("%d deposits were answered after %d flushes", n, got.Flushes)
+	}
+	return flushes, bytes
+}
+
+// The deposits fill the redo log more than once, so the commits that empty it count.
+func TestALoneDepositCostsOneFlush(t *testing.T) {
+	t.Parallel()
+	if flushes, bytes := depositsOnACard(t, 1<<10, 600); flushes > 1.1 || bytes > 6500 {
+		t.Errorf("a deposit costs %.2f flushes and %.0f bytes, want at most 1.1 and 6500", flushes, bytes)
+	}
+}
+
+// Release 12, which has no redo log, took 3.03 flushes and 109,568 bytes. The growth of the file counts.
+func TestALargeBodyIsWrittenOnce(t *testing.T) {
+	t.Parallel()
+	if flushes, bytes := depositsOnACard(t, 64<<10, 60); flushes > 3.3 || bytes > 115_000 {
+		t.Errorf("a deposit costs %.2f flushes and %.0f bytes, want at most 3.3 and 115000", flushes, bytes)
+	}
+}
+
+// Release 12 took 23 flushes and 307,200 bytes for the first step, 8 and 360,448 for the last, and nothing for the others.
+// Each limit leaves room for the journal of ext4, which is committed every five seconds.
+func TestAnIdleRelayWritesNoRedoLog(t *testing.T) {
+	t.Parallel()
+	card, h := faultdisk.NewCard(t), newHomeComputer(t, "HOLDMAIL_DISK_FLOOR=0")
+	h.relay.Dir = filepath.Join(card.Dir, "data")
+	h.addHook(t, "sms")
+	wantAtMost := func(step string, flushes, bytes int64, do func()) {
+		t.Helper()
+		got := card.Measure(t, do)
+		t.Logf("%s: %d flushes and %d bytes", step, got.Flushes, got.Bytes)
+		if got.Flushes > flushes || got.Bytes > bytes {
+			t.Errorf("%s: want at most %d flushes and %d bytes", step, flushes, bytes)
+		}
+	}
+	poll := func() {
+		for range 3 {
+			h.run(t, "pull", "--once", "--relay", h.relay.URL, "--to", h.receiver.URL)
+			wantEnvelopes(t, h.relay, newWallet(t), nil)
+		}
+	}
+	wantAtMost("the first start", 30, 400_000, func() { h.relay.start(t) })
+	poll() // registers the hook, which is a change
+	wantAtMost("polls", 2, 32<<10, poll)
+	h.relay.stop(t)
+	wantAtMost("a later start, and polls", 2, 32<<10, func() {
+		h.relay.start(t)
+		poll()
+	})
+	wantAtMost("a poll whose time is saved, and the stop", 14, 450_000, func() { // that is once in an hour
+		path := fmt.Sprint("/relay/v1/next?wait=0&now=", time.Now().Add(2*time.Hour).UnixMilli())
+		wantType(t, h.relay.send(t, request{Method: http.MethodGet, Path: path, Header: header("Authorization", "Bearer "+h.token(t))}), http.StatusOK)
+		h.relay.stop(t)
+	})
+}
