@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -157,11 +156,7 @@ func programOf(t *testing.T, name string) string {
 	if filepath.IsAbs(name) {
 		return name
 	}
-	folder := t.TempDir()
-	mustRun(t, exec.Command("git", "-C", "../../../..", "archive", "--output", filepath.Join(folder, "source.tar"), "--end-of-options", name))
-	mustRun(t, exec.Command("tar", "-C", folder, "-xf", filepath.Join(folder, "source.tar")))
-	mustRun(t, exec.Command("env", "CGO_ENABLED=0", "go", "-C", folder, "build", "-buildvcs=false", "-o", "program", "./cmd/holdmail"))
-	return filepath.Join(folder, "program")
+	return buildCommit(t, name, "")
 }
 
 // repeat measures both programs in each round.
