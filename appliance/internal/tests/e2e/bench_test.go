@@ -10,9 +10,9 @@ import (
 // gives them two. The benchmarks report the µs of processor time per operation for
 // both, and as peak-MiB the highest anonymous memory of the relay.
 //
-// The limit that a share is of: a commit syncs twice, so with as many deposits
-// under way as there are connections, connections/(2 fdatasync) a second; for
-// pickup loops that, or as many times as one core can verify two signatures.
+// The limit that a share is of: a small batch syncs once and a large one twice, so with
+// as many deposits under way as there are connections, connections/(syncs × fdatasync) a second;
+// for pickup loops that, or as many times as one core can verify two signatures.
 
 // engines are the storage engines.
 func engines() []string { return []string{"bolt", "memory"} }
@@ -27,12 +27,12 @@ func startWide(b testing.TB, engine string) *relay {
 func BenchmarkDeposit(b *testing.B) {
 	for _, engine := range engines() {
 		for _, tt := range []struct {
-			name                   string
-			size, conns, mailboxes int
+			name                          string
+			size, conns, mailboxes, syncs int
 		}{
-			{"1 KiB", 1 << 10, 16, 1000},
-			{"16 KiB", 16 << 10, 16, 1000},
-			{"4 MiB", 4 << 20, 8, 16},
+			{"1 KiB", 1 << 10, 16, 1000, 1},
+			{"16 KiB", 16 << 10, 16, 1000, 2},
+			{"4 MiB", 4 << 20, 8, 16, 2},
 		} {
 			b.Run(engine+"/"+tt.name, func(b *testing.B) {
 				r, mail := startWide(b, engine), newMailing(b, tt.size, tt.mailboxes)
@@ -45,7 +45,7 @@ func BenchmarkDeposit(b *testing.B) {
 				if engine == "bolt" {
 					f = (f + syncTime(b)) / 2
 					reportDisk(b, f, tt.size)
-					b.ReportMetric(100*rate*2*f.Seconds()/float64(tt.conns), "%-of-limit")
+					b.ReportMetric(100*rate*float64(tt.syncs)*f.Seconds()/float64(tt.conns), "%-of-limit")
 				}
 			})
 		}
@@ -90,7 +90,7 @@ func BenchmarkPickup(b *testing.B) {
 			limit := 1 / (2 * v.Seconds())
 			if engine == "bolt" {
 				f = (f + syncTime(b)) / 2
-				limit = min(limit, 16/(2*f.Seconds()))
+				limit = min(limit, 16/f.Seconds())
 				b.ReportMetric(float64(f.Microseconds()), "fdatasync-µs")
 			}
 			b.ReportMetric(float64(v.Microseconds()), "verify-µs")

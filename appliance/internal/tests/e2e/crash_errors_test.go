@@ -13,19 +13,26 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/tests/e2e/internal/faultdisk"
 )
 
-// TestDiskErrorAtEachStepOfACommit makes one operation of a commit fail. The relay says so, opens its
+// TestDiskErrorAtEachStepOfACommit makes one operation of a commit or of a record fail. The relay says so, opens its
 // file again, and goes on with all acknowledged mail.
 func TestDiskErrorAtEachStepOfACommit(t *testing.T) {
 	t.Parallel()
 	for _, step := range []struct {
-		name string
-		fail faultdisk.Operation
-		n    int
+		name    string
+		fail    faultdisk.Operation
+		n, size int
+		restart bool // the first change after a start is a commit, however small
 	}{
-		{"the first page", faultdisk.Write, 1},
-		{"the last page", faultdisk.Write, 4},
-		{"the sync of the pages", faultdisk.Sync, 1},
-		{"the sync of the meta page", faultdisk.Sync, 2},
+		{"the first page", faultdisk.Write, 1, 800, true},
+		{"the last page", faultdisk.Write, 4, 800, true},
+		{"the sync of the pages", faultdisk.Sync, 1, 800, true},
+		{"the sync of the meta page", faultdisk.Sync, 2, 800, true},
+		{"the first block of a record", faultdisk.Write, 1, loggedSize, false},
+		{"the last block of a record", faultdisk.Write, 2, loggedSize, false},
+		{"the sync of a record", faultdisk.Sync, 1, loggedSize, false},
+		{"a page after records", faultdisk.Write, 4, committedSize, false},
+		{"the sync of the pages after records", faultdisk.Sync, 1, committedSize, false},
+		{"the sync of the meta page after records", faultdisk.Sync, 2, committedSize, false},
 	} {
 		t.Run(step.name, func(t *testing.T) {
 			t.Parallel()
@@ -34,13 +41,17 @@ func TestDiskErrorAtEachStepOfACommit(t *testing.T) {
 			for range 20 {
 				c.mustDeposit(t, 800)
 			}
+			if step.restart {
+				c.relay.stop(t)
+				c.relay.start(t)
+			}
 			spent := challenge(t, c.relay)
 			if _, err := c.relay.fetchWith(c.wallets[0], spent); err != nil {
 				t.Fatal(err)
 			}
 			live := challenge(t, c.relay)
 			folder.FailOnce("data/holdmail.db", step.fail, step.n)
-			c.mustFail(t)
+			c.mustFail(t, step.size)
 			c.mustDeposit(t, 800)
 			if _, err := c.relay.fetchWith(c.wallets[0], live); err != nil {
 				t.Errorf("a challenge from before the error: %v", err)
@@ -61,11 +72,11 @@ func TestDiskFailsForAWhile(t *testing.T) {
 	folder := faultdisk.NewFolder(t)
 	c := newDiskRelay(t, folder.Dir)
 	for range 20 {
-		c.mustDeposit(t, 800)
 		c.mustDeposit(t, 64<<10)
+		c.mustDeposit(t, 800) // the last of these is only in the redo log
 	}
 	folder.Fail(func(o faultdisk.Operation) bool { return o != faultdisk.Read })
-	c.mustFail(t)
+	c.mustFail(t, 800)
 	c.audit(t) // the mail can still be read
 	folder.Fail(func(faultdisk.Operation) bool { return true })
 	folder.Forget(t)
@@ -74,7 +85,7 @@ func TestDiskFailsForAWhile(t *testing.T) {
 			t.Errorf("%d messages were read from a disk that does not answer", len(ms))
 		}
 	}
-	c.mustFail(t)
+	c.mustFail(t, 800)
 	c.mustBeUnhealthy(t)
 	folder.Repair()
 	c.relay.await(t, http.StatusOK)
@@ -106,11 +117,11 @@ func TestFileCannotGrow(t *testing.T) {
 }
 
 // mustFail deposits an envelope while the disk fails. The relay must not acknowledge it. It may have kept it.
-func (c *diskRelay) mustFail(t testing.TB) {
+func (c *diskRelay) mustFail(t testing.TB, size int) {
 	t.Helper()
 	c.posted++
 	w := c.wallets[0]
-	body := envelope(800, fmt.Sprint("envelope on a failing disk ", c.posted), w)
+	body := envelope(size, fmt.Sprint("envelope on a failing disk ", c.posted), w)
 	c.ledger.posting(body, 0, c.posted, w)
 	_, err := c.relay.deposit(body)
 	c.mustBeUnavailable(t, err)

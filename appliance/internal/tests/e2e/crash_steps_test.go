@@ -16,19 +16,22 @@ import (
 	"time"
 )
 
-// TestCrashAtEachStepOfACommit kills the relay when it is about to write, sync, grow or map its file.
+// TestCrashAtEachStepOfACommit kills the relay when it is about to write, sync, grow or map its file. The
+// first commit takes in the records of earlier deposits.
 func TestCrashAtEachStepOfACommit(t *testing.T) {
 	t.Parallel()
 	for _, step := range []struct {
 		name, call string
-		n          int
+		n, size    int
 	}{
-		{"the first page", "pwrite64", 1},
-		{"the second page", "pwrite64", 2},
-		{"the sync of the pages", "fdatasync", 1},
-		{"the sync of the meta page", "fdatasync", 2},
-		{"growing", "fallocate", 1},
-		{"mapping", "mmap", 1},
+		{"the first page", "pwrite64", 1, committedSize},
+		{"the second page", "pwrite64", 2, committedSize},
+		{"the sync of the pages", "fdatasync", 1, committedSize},
+		{"the sync of the meta page", "fdatasync", 2, committedSize},
+		{"growing", "fallocate", 1, committedSize},
+		{"mapping", "mmap", 1, committedSize},
+		{"the second block of a record", "pwrite64", 2, loggedSize},
+		{"the sync of a record", "fdatasync", 1, loggedSize},
 	} {
 		t.Run(step.name, func(t *testing.T) {
 			t.Parallel()
@@ -37,7 +40,7 @@ func TestCrashAtEachStepOfACommit(t *testing.T) {
 				c.mustDeposit(t, 800)
 			}
 			c.relay.inject(t, fmt.Sprintf("%s:signal=KILL:when=%d", step.call, step.n))
-			if err := c.depositUntilError(t); !isUnanswered(err) {
+			if err := c.depositUntilError(t, step.size); !isUnanswered(err) {
 				t.Fatalf("the relay was not killed: %v\n%s", err, c.relay.log)
 			}
 			<-c.relay.exited
@@ -57,7 +60,7 @@ func TestFileCannotBeMapped(t *testing.T) {
 	t.Parallel()
 	c := newDiskRelay(t, t.TempDir())
 	repair := c.relay.inject(t, "mmap:error=ENOMEM")
-	err := c.depositUntilError(t)
+	err := c.depositUntilError(t, committedSize)
 	repair()
 	c.mustBeUnavailable(t, err)
 	c.relay.await(t, http.StatusOK) // it may try to open its file again only after 20 seconds
@@ -92,12 +95,12 @@ func (r *relay) inject(t testing.TB, fault string) (repair func()) {
 }
 
 // depositUntilError deposits envelopes until one is not accepted. The relay may have kept it.
-func (c *diskRelay) depositUntilError(t testing.TB) error {
+func (c *diskRelay) depositUntilError(t testing.TB, size int) error {
 	t.Helper()
 	for range 1_000 {
 		c.posted++
 		w := c.wallets[c.posted%len(c.wallets)]
-		body := envelope(32<<10, fmt.Sprint("envelope ", c.posted), w)
+		body := envelope(size, fmt.Sprint("envelope ", c.posted), w)
 		c.ledger.posting(body, 0, c.posted, w)
 		ids, err := c.relay.deposit(body)
 		if err != nil {

@@ -17,6 +17,15 @@ import (
 // A frozen file system makes every write wait, as a USB disk does that has stalled. The record of the alerts is on it too.
 func TestADiskThatHangsGetsOneVerdictAndLosesNothing(t *testing.T) {
 	t.Parallel()
+	for name, size := range map[string]int{"in a commit": 64 << 10, "in a record": loggedSize} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			hangingDisk(t, size)
+		})
+	}
+}
+
+func hangingDisk(t *testing.T, size int) {
 	const verdict = "the disk does not answer"
 	var posts output
 	phone := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { io.Copy(&posts, r.Body) }))
@@ -30,8 +39,8 @@ func TestADiskThatHangsGetsOneVerdictAndLosesNothing(t *testing.T) {
 	thaw := sync.OnceFunc(func() { command(t, "fsfreeze", "--unfreeze", disk) })
 	defer thaw()
 
-	for n := range 2 { // the first is in the commit that hangs, and may be stored late
-		body := envelope(64<<10, fmt.Sprint("envelope on a disk that hangs ", n), c.wallets[0])
+	for n := range 2 { // the first is in the write that hangs, and may be stored late
+		body := envelope(size, fmt.Sprint("envelope on a disk that hangs ", n), c.wallets[0])
 		c.posted++
 		c.ledger.posting(body, 0, c.posted, c.wallets[0])
 		_, err := c.relay.deposit(body)

@@ -11,6 +11,9 @@ import (
 	"testing"
 )
 
+// The sizes of a lone deposit that is a record of two blocks in the redo log, and of one that is a commit.
+const loggedSize, committedSize = 5_000, 32 << 10
+
 // diskRelay is a relay on a small disk of its own, with its wallets and what they
 // know of it.
 type diskRelay struct {

@@ -104,9 +104,9 @@ func TestAKilledMigrationContinues(t *testing.T) {
 		}
 		return info.Size()
 	}
-	// The file grows when it is opened, and again before the first batch. Only the third kill must come after a commit.
+	// The file grows several times before it has the first batch. The last kill must come after that.
 	killed := 0
-	for range 3 {
+	for run := 0; run < 3 || checkRecount(t, r).Messages == 0; run++ {
 		before, cmd := size(), r.command("migrate", "--from", server.URL, "--to", r.Dir)
 		var stderr strings.Builder
 		cmd.Stderr = &stderr

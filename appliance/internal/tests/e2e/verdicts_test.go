@@ -47,6 +47,9 @@ func unusableFiles() []unusableFile {
 		{name: "zeros in the first pages", verdict: isDamaged, hasMail: true, make: func(_ *testing.T, h fileHistory) []byte {
 			return slices.Concat(make([]byte, 2*pages.Size), h.last()[2*pages.Size:])
 		}},
+		{name: "zeros in the first pages after a crash", verdict: isDamaged, hasMail: true, make: func(_ *testing.T, h fileHistory) []byte {
+			return slices.Concat(make([]byte, 2*pages.Size), h.crashed[2*pages.Size:])
+		}},
 		{name: "text in the first pages", verdict: isDamaged, hasMail: true, make: func(_ *testing.T, h fileHistory) []byte {
 			return slices.Concat(bytes.Repeat([]byte("log\n"), 2*pages.Size/4), h.last()[2*pages.Size:])
 		}},
@@ -86,8 +89,9 @@ func TestEachCallerGivesOneVerdictOnAFile(t *testing.T) {
 
 // fileHistory is a database or a journal in the states that it went through.
 type fileHistory struct {
-	states       [][]byte
-	head         string // the bucket with the version
+	states       [][]byte // each after a commit
+	crashed      []byte   // a later state, in which a database has records in its redo log
+	head         string   // the bucket with the version
 	laterVersion []byte
 	other        []byte // a journal for a database, and the reverse
 }
@@ -135,7 +139,7 @@ func newSamples(t *testing.T) samples {
 	hook := h.addHook(t, "sms")
 	h.relay.start(t)
 	for i := range 40 {
-		packed := envelope(3000, fmt.Sprint("letter ", i), s.owner)
+		packed := envelope(committedSize, fmt.Sprint("letter ", i), s.owner)
 		if a, err := h.relay.call("POST", "/api/v1/messages", packedType, packed); err != nil || a.Status != 200 {
 			t.Fatalf("deposit: %v, %v", a, err)
 		}
@@ -153,6 +157,8 @@ func newSamples(t *testing.T) samples {
 		h.run(t, "pull", "--once", "--relay", h.relay.URL, "--to", h.receiver.URL+"/{hook}")
 		s.journal.states = append(s.journal.states, bytesOfFile(t, filepath.Join(h.Dir, "state", "holdmail", "pull-ledger.db")))
 	}
+	depositText(t, h.relay, "in the log", s.owner)
+	s.store.crashed, s.journal.crashed = bytesOfFile(t, filepath.Join(h.relay.Dir, "holdmail.db")), s.journal.last()
 	s.store.other, s.journal.other = s.journal.last(), s.store.last()
 	return s
 }
