@@ -149,7 +149,7 @@ func TestSalvagePrefersTheLogToACommitThatLacksASector(t *testing.T) {
 	r.record("a record", r.path, 1, r.add("first", 1500, "ann"))
 	r.record("a record", r.path, 1, r.add("second", 3000, "bob"))
 	r.record("emptying the log", r.path, 2, r.add("third", 100, "cid"))
-	for _, c := range []powerCut{r.cuts[2], r.cuts[6]} {
+	for _, c := range []powerCut{r.cuts[0], r.cuts[2], r.cuts[6]} {
 		t.Run(c.name, func(t *testing.T) {
 			skipSyncs(t)
 			var changed []int

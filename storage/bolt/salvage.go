@@ -57,21 +57,20 @@ func salvage(ctx context.Context, from, to string, o Options, lost func(string))
 	}
 	defer old.Close()
 	s := newSalvager(ctx, old, size, o, lost)
+	if s.logs, err = redo.Find(ctx, s.old, size); err != nil {
+		return done, err
+	}
 	if err := s.findRoot(); err != nil {
 		return done, err
 	}
-	logs, err := redo.Find(ctx, s.old, size)
-	if err != nil {
-		return done, err
-	}
-	if s.root.Missing() && len(logs) == 0 && !s.hasRecord() {
+	if s.root.Missing() && len(s.logs) == 0 && !s.hasRecord() {
 		return done, nothingToSalvage(ctx, from)
 	}
 	s.findHead()
 	if err := s.readVersion(); err != nil {
 		return done, err
 	}
-	s.addRedo(logs)
+	s.addRedo(s.logs)
 	if err := s.create(to, o); err != nil {
 		if errors.Is(err, errDamaged) { // the damage is in the new file, which is gone
 			return done, err
@@ -134,13 +133,14 @@ type salvager struct {
 	old           io.ReaderAt
 	size          int64 // the length of old in bytes
 	file          *pages.File
-	root, head    pages.Tree // the old store's root and head
-	headDamaged   bool       // no head is whole, so any of its values may be wrong
-	headIsEarlier bool       // the head is that of the commit before the root
-	lostChanges   bool       // a record of the redo log is missing, so the totals in the head may be wrong
-	lacksCommit   bool       // commits may be missing between the root and the redo log
-	logIsDoubtful bool       // the root has a new redo log, and its commit may not have ended
-	version       int        // the old store's schema version
+	logs          []redo.Place // all redo logs that old seems to have, including the remains of earlier ones
+	root, head    pages.Tree   // the old store's root and head
+	headDamaged   bool         // no head is whole, so any of its values may be wrong
+	headIsEarlier bool         // the head is that of the commit before the root
+	lostChanges   bool         // a record of the redo log is missing, so the totals in the head may be wrong
+	lacksCommit   bool         // commits may be missing between the root and the redo log
+	logIsDoubtful bool         // the root has a new redo log, and its commit may not have ended
+	version       int          // the old store's schema version
 	to            *Store
 	lost          func(string)
 	done          Salvaged

@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage/bolt/internal/overlay"
 	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
+	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
 
 // salvagedRedo is what a log has after its last commit.
@@ -21,7 +22,7 @@ func (s *salvager) addRedo(found []redo.Place) {
 	if s.headDamaged {
 		secret = nil
 	}
-	newest, named := s.namedRedo(found, secret)
+	newest, named := s.namedRedo(found, s.head, secret)
 	for _, p := range found {
 		// Anybody's bytes may look like a log. Without the secret, only the lack of a root justifies reading them.
 		if secret == nil && p.ID != named && !s.root.Missing() {
@@ -45,9 +46,9 @@ func (s *salvager) addRedo(found []redo.Place) {
 	}
 }
 
-// namedRedo returns what the log that the head names has since the commit of the root.
-func (s *salvager) namedRedo(found []redo.Place, secret []byte) (r salvagedRedo, id redo.ID) {
-	named, ok := decodeRedoHead(s.value(s.head, redoKey))
+// namedRedo returns what the log that a head names has since the commit of the root.
+func (s *salvager) namedRedo(found []redo.Place, head pages.Tree, secret []byte) (r salvagedRedo, id redo.ID) {
+	named, ok := decodeRedoHead(s.value(head, redoKey))
 	if !ok {
 		return r, id
 	}

@@ -3,6 +3,7 @@ package bolt
 import (
 	"cmp"
 	"errors"
+	"hash/crc32"
 	"io"
 	"slices"
 
@@ -38,12 +39,13 @@ func (s *salvager) findRoot() error {
 	if named >= 0 {
 		s.root = states[named].Root
 	}
-	newest, err := s.newestRoot()
+	newest, later, err := s.newestRoot()
 	if err != nil {
 		return err
 	}
 	switch {
-	case named >= 0 && s.compareRoots(newest, s.root) > 0 && s.isWholeState(newest):
+	case named == 0 && later == 1 && s.mayBeTorn(newest):
+	case named >= 0 && later > 0 && s.isWholeState(newest):
 		s.root, s.logIsDoubtful = newest, s.bucket(s.root, redoBucket).Missing()
 	case named < 0:
 		s.root = newest
@@ -60,8 +62,8 @@ func (s *salvager) findRoot() error {
 	return nil
 }
 
-// newestRoot returns the newest root with a head, wherever it is in the file.
-func (s *salvager) newestRoot() (newest pages.Tree, err error) {
+// newestRoot returns the newest root with a head, wherever it is in the file, and how many are later than s.root.
+func (s *salvager) newestRoot() (newest pages.Tree, later int, err error) {
 	err = s.unread().Scan(s.ctx, func(id pages.ID, all []pages.Element) error {
 		isRoot := slices.ContainsFunc(all, func(e pages.Element) bool {
 			return string(e.Key) == string(headBucket) && e.Bucket != nil && s.ageMillis(*e.Bucket) > 0
@@ -69,9 +71,35 @@ func (s *salvager) newestRoot() (newest pages.Tree, err error) {
 		if isRoot && s.compareRoots(pages.At(id), newest) > 0 {
 			newest = pages.At(id)
 		}
+		if isRoot && s.compareRoots(pages.At(id), s.root) > 0 {
+			later++
+		}
 		return nil
 	})
-	return newest, err
+	return newest, later, err
+}
+
+// mayBeTorn reports whether s.root is safer than the root of the next commit, which a power cut may have interrupted. That
+// root may lead to an old page, which looks whole: the head counts no notes, policies or rows.
+func (s *salvager) mayBeTorn(next pages.Tree) bool {
+	head := s.headOf(s.root)
+	log, _ := s.namedRedo(s.logs, head, s.value(head, secretKey))
+	if log.changes != nil && !log.followsRoot { // a record follows only a commit that has ended
+		return false
+	}
+	return s.sumOfOptional(next) != s.sumOfOptional(s.root.With(log.changes)) && s.isWholeState(s.root)
+}
+
+// sumOfOptional returns a checksum of what can be read of the buckets in optionalBucket.
+func (s *salvager) sumOfOptional(root pages.Tree) uint32 {
+	sum := crc32.New(castagnoli)
+	for _, name := range [][]byte{noteBucket, policyBucket, rowBucket} {
+		s.count(s.bucket(s.bucket(root, optionalBucket), name), func(e pages.Element) (storage.Totals, error) {
+			_, err := sum.Write(join(e.Key, e.Value))
+			return storage.Totals{}, err
+		})
+	}
+	return sum.Sum32()
 }
 
 // hasRecord reports whether any leaf has a message or a delivery whose head is whole.
