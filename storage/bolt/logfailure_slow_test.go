@@ -39,13 +39,13 @@ func eachFailure(t *testing.T, name string, test func(t *testing.T, fail func(ch
 				calls, err = disk.failCall(number, errno, change)
 				return err
 			})
+			if number == 0 && !slices.Contains(calls, true) {
+				t.Error("got no sync")
+			}
 		})
 		return calls
 	}
 	calls := run(0, 0)
-	if !slices.Contains(calls, true) {
-		t.Errorf("%s: got no sync", name)
-	}
 	for i := range calls {
 		if i%sized(8, 1) == 0 || slices.Contains(calls[i:min(i+2, len(calls))], true) {
 			run(i+1, unix.EIO)

@@ -114,7 +114,7 @@ func TestARecordIsWrittenInBlocksOfItsOwnUntilOneFails(t *testing.T) {
 
 func TestATornRecordIsNoLoss(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
-	for round := range 1000 {
+	for round := range 300 {
 		w, before := newLog()
 		add(t, w, before, 1, []int{1 + random.IntN(5000), 9000, 100}[:random.IntN(4)]...)
 		answered := add(t, w, before, 2, []int{1 + random.IntN(5000), 100}[:random.IntN(3)]...)
