@@ -29,7 +29,7 @@
 //   - Delivery policies: policies.go, policyroom.go.
 //   - Other records: challenges.go, rows.go.
 //   - Damage: check.go, recount.go, damage.go, salvage.go, salvagestate.go, salvageindex.go, salvagelog.go,
-//     salvageredo.go.
+//     salvageredo.go; logloss.go mends a store whose redo log has lost a record.
 //   - Backup and restore: backup.go, restore.go.
 //   - Compaction: compact.go, replace.go; streamed.go copies a large store on a 32-bit system.
 //   - Migration, and a look into a closed file: transfer_out.go, transfer_in.go, closedfile.go.
