@@ -29,6 +29,7 @@ type txn struct {
 	headWhole   bool         // the head matched its checksum when t began
 	changes     *changes.Set // nil if no compaction is running
 	added       keySet       // the keys of the new records of both logs
+	moved       bool         // a settlement has replaced copies with others
 	forced      bool         // commitAnyway was called
 	keepCounted func()       // is called if the store is as t has left it
 }
@@ -112,6 +113,11 @@ func (t *txn) expireOnce() error {
 
 // finish writes what every commit contains.
 func (t *txn) finish(a *age.Clock) error {
+	// Readers see removals during the last sync of a commit. If lists left out its new records, moved mail would be nowhere.
+	// They leave out all or none, because a list that goes on behind a record never comes back to an earlier one.
+	if t.moved {
+		t.added = nil
+	}
 	if err := t.writeExpiredCopies(); err != nil {
 		return err
 	}
