@@ -52,6 +52,7 @@ func TestDiskErrorAtEachStepOfACommit(t *testing.T) {
 			live := challenge(t, c.relay)
 			folder.FailOnce("data/holdmail.db", step.fail, step.n)
 			c.mustFail(t, step.size)
+			c.relay.await(t, http.StatusOK) // a deposit waits for the repair only two seconds
 			c.mustDeposit(t, 800)
 			if _, err := c.relay.fetchWith(c.wallets[0], live); err != nil {
 				t.Errorf("a challenge from before the error: %v", err)
