@@ -213,7 +213,7 @@ func (w *writer) tryCommit(tasks []*task, results []error) (failed int, err erro
 		return failed, err
 	}
 	began := time.Now()
-	if err := w.save(t, pages); err != nil {
+	if err := w.save(t, len(tasks), pages); err != nil {
 		return failed, err
 	}
 	w.expectCallers(tasks, time.Since(began))
@@ -221,12 +221,12 @@ func (w *writer) tryCommit(tasks []*task, results []error) (failed int, err erro
 	return failed, nil
 }
 
-// save makes the changes of t durable: by a record if it can, and else by a commit. Its deposits need the given number
-// of pages.
-func (w *writer) save(t *txn, needed int64) error {
+// save makes the changes of some tasks in t durable: by a record if it can, and else by a commit. Their deposits need
+// the given number of pages.
+func (w *writer) save(t *txn, tasks int, needed int64) error {
 	s, tx := w.store, t.tx
 	tx.OnDurable(func() { s.unsynced.Store(nil) })
-	if logged, err := w.tryRecord(tx); logged || err != nil {
+	if logged, err := w.tryRecord(tx, tasks); logged || err != nil {
 		return err
 	}
 	if tx.Collects() {

@@ -23,9 +23,13 @@ const (
 	// written twice.
 	smallBatchBytes, smallTaskBytes = 16 << 10, 4 << 10
 
-	// maxLoad limits the time of the commit that takes the overlay in, for which senders wait. It counts each leaf that is
-	// replaced, and half of the new pages, of which more are neighbours on the disk.
-	maxLoad = 64
+	// The load of an overlay counts each leaf that its commit replaces, and half of the new pages, of which more are
+	// neighbours on the disk. Senders wait for that commit, so the load is at most batchLoad, and taskLoad more for each
+	// task of the batch. That is a few times the load of a commit of the batch alone.
+	batchLoad, taskLoad = 20, 3
+
+	// usualRedoBytes is the length of the log. A sender may have to wait until that much is written.
+	usualRedoBytes = 384 << 10
 
 	// redoPause is the least time from the end of a log to the next.
 	redoPause = time.Minute
@@ -67,9 +71,9 @@ func (w *writer) endRedo() {
 
 // tryRecord writes the changes of tx to the log, and reports whether they are on the disk. Without an error, the caller
 // can commit them instead.
-func (w *writer) tryRecord(tx *layered.Tx) (logged bool, err error) {
+func (w *writer) tryRecord(tx *layered.Tx, tasks int) (logged bool, err error) {
 	s, record, commit := w.store, tx.Record(), uint64(tx.ID())
-	if record == nil || !s.redo.writer.HasRoom(commit, record) || !w.hasRoomForCommit(tx) {
+	if record == nil || !s.redo.writer.HasRoom(commit, record) || !w.hasRoomForCommit(tx, tasks) {
 		return false, nil
 	}
 	defer w.space.Watch.Begin(int64(len(record)))()
@@ -86,8 +90,8 @@ func (w *writer) tryRecord(tx *layered.Tx) (logged bool, err error) {
 
 // hasRoomForCommit reports whether a later commit of the overlay will be short, and will find its pages even if the disk
 // is full by then. Such a commit leaves the free space for removals alone.
-func (w *writer) hasRoomForCommit(tx *layered.Tx) bool {
-	if leaves, added := tx.Load(); leaves+added/2 > maxLoad {
+func (w *writer) hasRoomForCommit(tx *layered.Tx, tasks int) bool {
+	if leaves, added := tx.Load(); leaves+added/2 > batchLoad+tasks*taskLoad {
 		return false
 	}
 	return w.space.CheckDisk(0) == nil && w.space.Grow(tx.MaxPages()*pageBytes+readyBytes) == nil

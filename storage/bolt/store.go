@@ -22,7 +22,6 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/pagecache"
-	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 	"github.com/holdmail/holdmail/storage/internal/age"
 	"github.com/holdmail/holdmail/storage/internal/challenge"
 	"github.com/holdmail/holdmail/storage/internal/ids"
@@ -49,7 +48,7 @@ type Options struct {
 	openFile      func(string, int, os.FileMode) (*os.File, error) // tests set it to make writes fail
 	compacted     func(from, to *bbolt.DB)                         // a test's hook, called before a new file takes the place of the old one
 	repairPause   time.Duration                                    // only tests set it; 0 means repairPause
-	redoBytes     int                                              // the length of the redo log; 0 means redo.Size, and noRedo none
+	redoBytes     int                                              // the length of the redo log; 0 means usualRedoBytes, and noRedo none
 	maxMappedCopy int64                                            // only tests set it; 0 means maxMappedCopy()
 }
 
@@ -118,7 +117,7 @@ func (o Options) withDefaults() Options {
 		o.Start = context.Background()
 	}
 	o.maxMappedCopy = cmp.Or(o.maxMappedCopy, maxMappedCopy())
-	o.redoBytes = cmp.Or(o.redoBytes, redo.Size)
+	o.redoBytes = cmp.Or(o.redoBytes, usualRedoBytes)
 	o.repairPause = cmp.Or(o.repairPause, repairPause)
 	return o
 }
