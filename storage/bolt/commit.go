@@ -270,7 +270,7 @@ func (w *writer) sync(tx *layered.Tx, needed int64) error {
 		if maxSize, err = w.space.Reserve(needed + commitPages); err != nil {
 			return err
 		}
-		if err := w.space.WriteAhead(tx.Size()); guard.IsDiskFull(err) {
+		if err := w.writeAhead(tx); guard.IsDiskFull(err) {
 			return fmt.Errorf("writing: %w: %w", storage.ErrDiskFull, err)
 		} else if err != nil {
 			return err
@@ -292,6 +292,14 @@ func (w *writer) sync(tx *layered.Tx, needed int64) error {
 	w.warn(w.space.Measure(db))
 	w.freeList = pages.Head{}
 	return nil
+}
+
+// writeAhead spares later commits a sync of the file system. A commit with an overlay is rare, and long enough without.
+func (w *writer) writeAhead(tx *layered.Tx) error {
+	if tx.MaxPages() > 0 {
+		return nil
+	}
+	return w.space.WriteAhead(tx.Size())
 }
 
 // isVisible reports whether readers see the transaction. After a failed sync they may:

@@ -256,9 +256,9 @@ const (
 // block makes the file system sync its own records too, and one commit then pays that for many. It must be called
 // before the commit, which syncs the zeros.
 func (d *Space) WriteAhead(used int64) error {
-	step := used - d.lastUsed
+	step, isFirst := used-d.lastUsed, d.lastUsed == 0
 	d.lastUsed = used
-	if step <= 0 || step > smallStep || d.zeroed >= used+smallStep || d.CheckDisk(aheadBytes) != nil {
+	if isFirst || step <= 0 || step > smallStep || d.zeroed >= used+smallStep || d.CheckDisk(aheadBytes) != nil {
 		return nil
 	}
 	// After a larger write, Linux would cache the pages in one piece, and could write all of it for each change.
