@@ -23,10 +23,10 @@ const (
 	// written twice.
 	smallBatchBytes, smallTaskBytes = 16 << 10, 4 << 10
 
-	// The load of an overlay counts each leaf that its commit replaces, and half of the new pages, of which more are
+	// The load of an overlay counts each page that its commit replaces, and half of the new pages, of which more are
 	// neighbours on the disk. Senders wait for that commit, so the load is at most batchLoad, and taskLoad more for each
 	// task of the batch. That is a few times the load of a commit of the batch alone.
-	batchLoad, taskLoad = 20, 3
+	batchLoad, taskLoad = 21, 3
 
 	// usualRedoBytes is the length of the log. A sender may have to wait until that much is written.
 	usualRedoBytes = 384 << 10
@@ -91,7 +91,7 @@ func (w *writer) tryRecord(tx *layered.Tx, tasks int) (logged bool, err error) {
 // hasRoomForCommit reports whether a later commit of the overlay will be short, and will find its pages even if the disk
 // is full by then. Such a commit leaves the free space for removals alone.
 func (w *writer) hasRoomForCommit(tx *layered.Tx, tasks int) bool {
-	if leaves, added := tx.Load(); leaves+added/2 > batchLoad+tasks*taskLoad {
+	if replaced, added := tx.Load(); replaced+added/2 > batchLoad+tasks*taskLoad {
 		return false
 	}
 	return w.space.CheckDisk(0) == nil && w.space.Grow(tx.MaxPages()*pageBytes+readyBytes) == nil

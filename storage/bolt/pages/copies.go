@@ -11,8 +11,8 @@ import (
 // Copies has the pages of a mapped file that bbolt will read when it makes some changes. With them, the changes can be
 // made even if the disk has damaged these pages meanwhile. The zero value has none.
 type Copies struct {
-	pages  map[ID][]byte
-	leaves map[ID]bool // those that bbolt will write anew
+	pages    map[ID][]byte
+	replaced map[ID]bool // those that bbolt will write anew
 }
 
 // maxCopies limits the memory of Copies to 2 MiB.
@@ -23,8 +23,8 @@ var errTooMany = errors.New("too many pages to copy")
 // Len returns the number of pages.
 func (c *Copies) Len() int { return len(c.pages) }
 
-// Leaves returns the number of leaves that have one of the keys.
-func (c *Copies) Leaves() int { return len(c.leaves) }
+// Replaced returns the number of branches and leaves that lead to one of the keys.
+func (c *Copies) Replaced() int { return len(c.replaced) }
 
 // AddPath copies the pages that lead to a key. For a key that is to be removed, it also copies the page before and the
 // page behind each of them, because bbolt may join them. After an error, some are missing.
@@ -43,8 +43,7 @@ func (c *Copies) AddPath(file []byte, root ID, key []byte, isRemoved bool) error
 			}
 			before, behind = p.beside(key, left, right)
 		}
-		if p.leaf {
-			c.leaves[id] = true
+		if c.replaced[id] = true; p.leaf {
 			return nil
 		}
 		id = p.child(p.search(key))
@@ -107,7 +106,7 @@ func (c *Copies) AddToFree(file []byte, root ID) error {
 
 func (c *Copies) addBytes(id ID, run []byte) error {
 	if c.pages == nil {
-		c.pages, c.leaves = map[ID][]byte{}, map[ID]bool{}
+		c.pages, c.replaced = map[ID][]byte{}, map[ID]bool{}
 	}
 	for ; len(run) >= Size; id, run = id+1, run[Size:] {
 		switch {

@@ -156,9 +156,9 @@ func (tx *Tx) endDurable() {
 	}
 }
 
-// Load returns what a commit of the overlay will write: the leaves that it replaces, and the pages that it adds.
-func (tx *Tx) Load() (leaves, added int) {
-	return tx.over.copies.Leaves(), int(tx.over.addedBytes / pages.Size)
+// Load returns what a commit of the overlay will write: the pages that it replaces, and those that it adds.
+func (tx *Tx) Load() (replaced, added int) {
+	return tx.over.copies.Replaced(), int(tx.over.addedBytes / pages.Size)
 }
 
 // MaxPages returns how many free pages a commit of the overlay needs at most. bbolt splits a page when it is half full,
