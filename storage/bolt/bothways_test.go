@@ -69,7 +69,7 @@ func (s *Store) beginOverlay(t testing.TB) {
 // wantOverlay fails the test if the store may have a redo log, and its last change is not in one.
 func (s *Store) wantOverlay(t testing.TB) {
 	t.Helper()
-	if s.opts.isLogged() && s.overlay.Load() == nil {
+	if s.opts.isLogged() && s.durable.Overlay() == nil {
 		t.Fatal("the last change is in a commit, want it in the redo log")
 	}
 }
@@ -93,7 +93,7 @@ func (s *Store) countWrites(t testing.TB, fn func()) int {
 	last := func() (commit, records int) {
 		must(t, s.betweenCommits(t.Context(), func() error {
 			return s.viewNow(func(tx *layered.Tx) error {
-				commit, records = tx.ID(), s.overlay.Load().Records()
+				commit, records = tx.ID(), s.durable.Overlay().Records()
 				return nil
 			})
 		}))

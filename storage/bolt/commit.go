@@ -181,7 +181,7 @@ func (w *writer) tryCommit(tasks []*task, results []error) (failed int, err erro
 	failed = -1
 	defer guard.Recover(&err)
 	w.store.first.Touch()
-	tx, err := layered.Begin(w.store.db, w.store.overlay.Load())
+	tx, err := layered.Begin(w.store.db, w.store.durable.Overlay())
 	if err != nil {
 		return failed, err
 	}
@@ -213,7 +213,7 @@ func (w *writer) tryCommit(tasks []*task, results []error) (failed int, err erro
 		return failed, err
 	}
 	began := time.Now()
-	if err := w.save(t, len(tasks), pages); err != nil {
+	if err := w.save(tx, len(tasks), pages); err != nil {
 		return failed, err
 	}
 	w.expectCallers(tasks, time.Since(began))
@@ -221,11 +221,10 @@ func (w *writer) tryCommit(tasks []*task, results []error) (failed int, err erro
 	return failed, nil
 }
 
-// save makes the changes of some tasks in t durable: by a record if it can, and else by a commit. Their deposits need
+// save makes the changes of some tasks in tx durable: by a record if it can, and else by a commit. Their deposits need
 // the given number of pages.
-func (w *writer) save(t *txn, tasks int, needed int64) error {
-	s, tx := w.store, t.tx
-	tx.OnDurable(func() { s.unsynced.Store(nil) })
+func (w *writer) save(tx *layered.Tx, tasks int, needed int64) error {
+	s := w.store
 	if logged, err := w.tryRecord(tx, tasks); logged || err != nil {
 		return err
 	}
@@ -240,7 +239,6 @@ func (w *writer) save(t *txn, tasks int, needed int64) error {
 	if needed > 0 {
 		needed += tx.MaxPages()
 	}
-	s.unsynced.Store(&t.added)
 	return w.sync(tx, needed)
 }
 
@@ -277,11 +275,15 @@ func (w *writer) sync(tx *layered.Tx, needed int64) error {
 		}
 	}
 	db.MaxSize = int(maxSize) // bbolt must not grow the file beyond what is reserved
-	if err := guard.Do(tx.Commit); err != nil {
-		if errors.Is(err, guard.ErrPage) && isVisible(db, id) {
+	if err := guard.Do(func() error { return w.store.durable.Commit(tx) }); err != nil {
+		visible := isVisible(db, id)
+		if !visible {
+			w.store.durable.Release()
+		}
+		if errors.Is(err, guard.ErrPage) && visible {
 			return fmt.Errorf("after writing: %v", err)
 		}
-		if guard.IsDiskFull(err) && !isVisible(db, id) {
+		if guard.IsDiskFull(err) && !visible {
 			return fmt.Errorf("writing: %w: %w", storage.ErrDiskFull, err)
 		}
 		return err
@@ -302,7 +304,7 @@ func (w *writer) writeAhead(tx *layered.Tx) error {
 	return w.space.WriteAhead(tx.Size())
 }
 
-// isVisible reports whether readers see the transaction. After a failed sync they may:
+// isVisible reports whether bbolt shows the transaction. After a failed sync it may:
 // some file systems notice only then that they are full.
 func isVisible(db *bbolt.DB, id int) (visible bool) {
 	err := layered.View(db, nil, func(tx *layered.Tx) error {

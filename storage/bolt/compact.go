@@ -124,7 +124,7 @@ func (c *compaction) create() (err error) {
 	}
 	c.name = f.Name()
 	if err = errors.Join(copyModeAndOwner(f, c.old), f.Close()); err == nil && !c.streamed {
-		o := boltOptions()
+		o := liveOptions()
 		o.OpenFile, o.Logger = openInto(&c.file, c.store.opts.openFile), c.errors
 		o.FreelistType = freeListFor(c.space.Size() - c.space.FreeBytes())
 		c.to, err = bbolt.Open(c.name, 0o600, o)

@@ -74,7 +74,7 @@ func openWithMap(locked *os.File, path string) (*bbolt.DB, *os.File, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	o := boltOptions()
+	o := liveOptions()
 	o.OpenFile = func(string, int, os.FileMode) (*os.File, error) { return f, nil }
 	db, _, err := guard.Open(path, *o)
 	if err == nil {

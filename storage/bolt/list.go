@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
@@ -89,7 +88,7 @@ func (l *recordLog) readRecord(key []byte) (r record, ok bool, err error) {
 	return r, err == nil, err
 }
 
-// nextUnexpired is next for readers: it skips expired records and those that are not on the disk yet, ends after the
+// nextUnexpired is next for readers: it skips expired records, ends after the
 // sequence number last, and returns a key that stays valid. Instead of a record that cannot
 // be decoded it returns one that is damaged.
 func (l *recordLog) nextUnexpired(in keyRange, after []byte, last uint64) (key []byte, r record, ok bool, err error) {
@@ -98,22 +97,12 @@ func (l *recordLog) nextUnexpired(in keyRange, after []byte, last uint64) (key [
 		switch {
 		case key == nil || sequenceOf(key) > last:
 			return nil, record{}, false, err
-		case l.store.unsynced.Load().has(key):
-			continue
 		case errors.Is(err, errDamaged):
 			return bytes.Clone(key), record{damaged: true}, true, nil
 		case !l.expired(key, r):
 			return bytes.Clone(key), r, ok, err
 		}
 	}
-}
-
-// keySet is the keys of the few records that one transaction adds.
-type keySet [][]byte
-
-// has reports whether a set, which may be nil, has a key.
-func (s *keySet) has(key []byte) bool {
-	return s != nil && slices.ContainsFunc(*s, func(k []byte) bool { return bytes.Equal(k, key) })
 }
 
 // list yields what next returns until ok is false. Each call of next has a

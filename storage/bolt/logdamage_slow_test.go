@@ -138,8 +138,8 @@ func (w *workload) recordOffsets() (offsets []int) {
 			offsets = append(offsets, at)
 		}
 	}
-	if len(offsets) != w.overlay.Load().Records() {
-		w.t.Fatalf("found %d records, want %d", len(offsets), w.overlay.Load().Records())
+	if len(offsets) != w.durable.Overlay().Records() {
+		w.t.Fatalf("found %d records, want %d", len(offsets), w.durable.Overlay().Records())
 	}
 	return offsets
 }
@@ -317,8 +317,8 @@ func TestADamagedPageBelowTheOverlayStopsNoOtherMailbox(t *testing.T) {
 				w.wantAllOrAReport(answered)
 				return
 			}
-			if err := errors.Join(w.Probe(t.Context()), w.writer.ready()); err != nil || w.overlay.Load() != nil {
-				t.Fatalf("got %v and %d records, want a commit of the overlay", err, w.overlay.Load().Records())
+			if err := errors.Join(w.Probe(t.Context()), w.writer.ready()); err != nil || w.durable.Overlay() != nil {
+				t.Fatalf("got %v and %d records, want a commit of the overlay", err, w.durable.Overlay().Records())
 			}
 			got, _ := readServed(t, w.Store)
 			for _, key := range answered.changedKeys(w.history[0]) {
@@ -386,10 +386,10 @@ func TestAnOverlayThatCannotBeCommittedIsShownAndLeftToSalvage(t *testing.T) {
 	w.do(w.remove("old 30", boxName(30%workloadBox)), w.add("logged", 100, "ann"))
 	withoutCopies, err := readRedo(w.db, w.dbFile) // as after a crash
 	must(t, err)
-	w.overlay.Store(withoutCopies)
+	w.durable.SetOverlay(withoutCopies)
 	w.zeroLeafOf("old 30")
 	for _, err := range []error{w.Probe(t.Context()), w.Mailbox().Ready(t.Context()), w.add("refused", 100, "bob")()} {
-		if !errors.Is(err, errStuck{}) || !errors.Is(err, storage.ErrBroken) {
+		if !errors.Is(err, errStuck{}) || !errors.Is(err, storage.ErrDamaged) {
 			t.Errorf("got %v, want %v", err, errStuck{})
 		}
 	}

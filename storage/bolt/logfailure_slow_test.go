@@ -174,7 +174,7 @@ func newScatteredOverlay(t *testing.T, disk string) (s *Store, want map[string]i
 	must(t, s.Probe(t.Context()))
 	random, longest := rand.New(rand.NewPCG(1, 1)), 0
 	for i, box := range random.Perm(mailboxes) {
-		name, before := boxName(box), s.overlay.Load().Records()
+		name, before := boxName(box), s.durable.Overlay().Records()
 		if i%4 == 0 {
 			s.mustAdd(t, labelled("new", 2000), name)
 			want[name]++
@@ -182,7 +182,7 @@ func newScatteredOverlay(t *testing.T, disk string) (s *Store, want map[string]i
 			s.mustRemove(t, name, ids[name])
 			want[name]--
 		}
-		records := s.overlay.Load().Records()
+		records := s.durable.Overlay().Records()
 		if records == 0 && before > 0 { // the overlay had become too large
 			longest = before
 		}
@@ -215,7 +215,7 @@ func TestAScatteredOverlayIsCommittedOnAFullDisk(t *testing.T) {
 			default:
 				must(t, s.Probe(t.Context()))
 			}
-			if s.overlay.Load() != nil {
+			if s.durable.Overlay() != nil {
 				t.Error("the overlay is not committed")
 			}
 			for box, n := range want {

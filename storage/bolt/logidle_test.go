@@ -15,7 +15,7 @@ func TestALocalRowCreatesNoLogAndUsesOne(t *testing.T) {
 	}
 	w.beginLog()
 	w.do(w.setRow(table.Local+"polled", "at three"))
-	if got := w.overlay.Load().Records(); got != 1 {
+	if got := w.durable.Overlay().Records(); got != 1 {
 		t.Errorf("the log has %d records, want that of the row", got)
 	}
 }

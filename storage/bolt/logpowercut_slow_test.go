@@ -280,7 +280,7 @@ func TestAStoreWhoseOnlyMailIsInTheLogIsNotEmpty(t *testing.T) {
 			t.Errorf("IsEmpty: got %v, %v; want %v", got, err, want)
 		}
 	}
-	if later, _, err := HasLaterMail(after, before); !later || err != nil || s.overlay.Load() == nil {
+	if later, _, err := HasLaterMail(after, before); !later || err != nil || s.durable.Overlay() == nil {
 		t.Errorf("HasLaterMail: got %v, %v; want later mail in the log", later, err)
 	}
 }

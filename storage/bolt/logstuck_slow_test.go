@@ -12,7 +12,7 @@ func TestAStoreThatCannotCommitItsOverlayAsksForNoRestart(t *testing.T) {
 	w.do(w.remove("old 30", boxName(30%workloadBox)))
 	withoutCopies, err := readRedo(w.db, w.dbFile) // as after a crash
 	must(t, err)
-	w.overlay.Store(withoutCopies)
+	w.durable.SetOverlay(withoutCopies)
 	w.zeroLeafOf("old 30")
 	if err := w.Probe(t.Context()); !errors.Is(err, errStuck{}) {
 		t.Fatalf("Probe: got %v, want %v", err, errStuck{})

@@ -270,7 +270,7 @@ func newLoggedWorkload(t *testing.T) *workload {
 	t.Helper()
 	w := newWorkload(t, 30)
 	w.do(w.everyChange()...)
-	if got, want := w.overlay.Load().Records(), len(w.history)-1; got != want {
+	if got, want := w.durable.Overlay().Records(), len(w.history)-1; got != want {
 		t.Fatalf("the log has %d records, want %d", got, want)
 	}
 	return w

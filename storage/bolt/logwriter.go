@@ -83,7 +83,7 @@ func (w *writer) tryRecord(tx *layered.Tx, tasks int) (logged bool, err error) {
 	if err != nil { // the record may be on the disk, so even a full disk is no refusal
 		return false, fmt.Errorf("writing to the redo log: %w", err)
 	}
-	tx.Logged(s.overlay.Store)
+	tx.Logged(s.durable.SetOverlay)
 	w.synced = time.Now()
 	return true, nil
 }
@@ -164,7 +164,6 @@ func (s *Store) toFile(tx *layered.Tx) error {
 	if err := s.repaired(tx.ToFile(s.dbFile)); err != nil {
 		return err
 	}
-	tx.OnDurable(func() { s.overlay.Store(nil) })
 	tx.Bucket(logBucket).Fill(appendFill)
 	tx.Bucket(hookLogBucket).Fill(appendFill)
 	return nil
@@ -181,7 +180,7 @@ func (s *Store) repaired(count int, err error) error {
 // update is updateHead for a store whose writer is not running.
 func (s *Store) update(change func(*layered.Tx) error) error {
 	return guard.Do(func() error {
-		tx, err := layered.Begin(s.db, s.overlay.Load())
+		tx, err := layered.Begin(s.db, s.durable.Overlay())
 		if err != nil {
 			return err
 		}
@@ -195,22 +194,23 @@ func (s *Store) update(change func(*layered.Tx) error) error {
 		if err := s.markRedo(tx); err != nil {
 			return err
 		}
-		return tx.Commit()
+		defer s.durable.Release()
+		return s.durable.Commit(tx)
 	})
 }
 
-// errStuck is a storage.ErrBroken. The changes in the log are safe, and can be read.
+// errStuck is a storage.ErrDamaged. The changes in the log are safe, and can be read.
 type errStuck struct{}
 
 func (errStuck) Error() string {
 	return "a damaged page keeps all changes from being written: stop the relay, and run holdmail salvage"
 }
-func (errStuck) Unwrap() []error { return []error{storage.ErrBroken, storage.ErrDamaged} }
+func (errStuck) Unwrap() error { return storage.ErrDamaged }
 
 // checkpoint commits the overlay, and the end of the log, unless there is neither. Only the leader calls it.
 func (w *writer) checkpoint() error {
 	s := w.store
-	if s.overlay.Load() == nil && (s.redo == nil || s.redo.isOpen()) {
+	if s.durable.Overlay() == nil && (s.redo == nil || s.redo.isOpen()) {
 		return nil
 	}
 	if broken := w.broken.Load(); broken != nil {
@@ -239,7 +239,7 @@ func (s *Store) checkRedo(ctx context.Context) {
 	_ = s.betweenCommits(ctx, func() error { // a store that cannot write is checked with its overlay
 		if s.redo.isOpen() {
 			found := redo.Read(s.dbFile, s.redo.writer.Place, s.names.Secret[:], uint64(s.writer.committed))
-			if len(found.Records) != s.overlay.Load().Records() {
+			if len(found.Records) != s.durable.Overlay().Records() {
 				s.damaged("the redo log, whose changes are now written again", errDamaged)
 			}
 		}

@@ -67,8 +67,8 @@ func TestProbeCommitsTheOverlayOnce(t *testing.T) {
 	w := newShortLog(t)
 	before := w.writer.committed
 	must(t, w.Probe(t.Context()))
-	if w.overlay.Load() != nil || w.writer.committed != before+1 || !w.redo.isOpen() {
-		t.Errorf("got %d records and %d commits, want an empty log after one commit", w.overlay.Load().Records(), w.writer.committed-before)
+	if w.durable.Overlay() != nil || w.writer.committed != before+1 || !w.redo.isOpen() {
+		t.Errorf("got %d records and %d commits, want an empty log after one commit", w.durable.Overlay().Records(), w.writer.committed-before)
 	}
 	raw := w.crash()
 	clear(raw[w.redo.writer.Offset+redo.BlockBytes:][:w.redo.writer.Bytes-redo.BlockBytes])
@@ -106,8 +106,8 @@ func TestSharesAndTheChangesToNotesFollowARecord(t *testing.T) {
 		if version = c.Version; !slices.Equal(append(c.Replaced, c.Removed...), want) || !c.Complete {
 			t.Errorf("change %d: got %+v, want changes to the notes %q", i, c, want)
 		}
-		if _, err := w.Recount(t.Context()); err != nil || w.overlay.Load().Records() != i+1 {
-			t.Errorf("change %d: got %v and %d records, want right shares and %d", i, err, w.overlay.Load().Records(), i+1)
+		if _, err := w.Recount(t.Context()); err != nil || w.durable.Overlay().Records() != i+1 {
+			t.Errorf("change %d: got %v and %d records, want right shares and %d", i, err, w.durable.Overlay().Records(), i+1)
 		}
 	}
 }

@@ -247,9 +247,6 @@ func (t *txn) settle(key []byte, s storage.Settlement, remove []owner, d *deposi
 	if err != nil {
 		return cmp.Or(l.replaceCopies(key, r, before), l.addCopies(key, removed), err)
 	}
-	if len(removed) > 0 && len(d.additions) > 0 {
-		t.moved = true
-	}
 	if err := l.putNote(key, r, s.Note); err != nil {
 		return err
 	}

@@ -38,6 +38,13 @@ func boltOptions() *bbolt.Options {
 	}
 }
 
+// liveOptions returns the options for the file of an open store.
+func liveOptions() *bbolt.Options {
+	o := boltOptions()
+	o.InitialMmapSize = layered.MapBytes
+	return o
+}
+
 // openFunc has the signature of os.OpenFile.
 type openFunc = func(name string, flag int, mode os.FileMode) (*os.File, error)
 
@@ -54,7 +61,7 @@ func openInto(f **os.File, open openFunc) openFunc {
 
 // openCurrent opens a file for writing.
 func openCurrent(path string, openFile openFunc) (*bbolt.DB, error) {
-	o := boltOptions()
+	o := liveOptions()
 	o.OpenFile = openFile
 	if st, err := os.Stat(path); err == nil { // bbolt reports why it fails
 		o.FreelistType = freeListFor(st.Size())

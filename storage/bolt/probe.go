@@ -27,7 +27,7 @@ func (s *Store) Probe(ctx context.Context) error {
 	w := s.writer
 	err := w.do(ctx, &task{work: func(t *txn) error {
 		w.space.Test(readyBytes)
-		if w.findFile() == nil && time.Since(w.synced) < recentCommit && s.overlay.Load() == nil {
+		if w.findFile() == nil && time.Since(w.synced) < recentCommit && s.durable.Overlay() == nil {
 			return nil
 		}
 		return s.commitAnyway(t)

@@ -32,7 +32,6 @@ type recordLog struct {
 
 	expiredCopies []expiredCopy // what the transaction has removed after its expiry, if Options.ListExpired is set
 
-	added     *keySet      // set only in write transactions
 	shares    *shareLedger // set only for mail, in write transactions
 	computers *computers   // set only for deliveries, by loadState
 }
@@ -146,7 +145,6 @@ func (l *recordLog) add(key []byte, a addition) error {
 // put writes a new record with its body and its note, and raises the sequence of the log if necessary.
 func (l *recordLog) put(key []byte, r record, a addition) error {
 	l.computers.count(r.computer, r.countedBytes(), 1)
-	*l.added = append(*l.added, key)
 	r.body = nil // a salvaged record still has its old body here
 	r.bodyInBucket = r.shared || r.size > inlineBytes
 	if !r.bodyInBucket {

@@ -75,12 +75,14 @@ func loggedChanges(t *testing.T, s *Store) []func() error {
 // loggedChanges in its redo log.
 func writeRedoFixture(t *testing.T) (crashed string) {
 	t.Helper()
-	s := newFixture(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
+	o := smallOptions()
+	o.redoBytes = redo.Size
+	s := newFixture(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
 	fillFixture(t, s)
 	s.commitOverlay(t)
 	for i, change := range loggedChanges(t, s) {
 		must(t, change())
-		if n := s.overlay.Load().Records(); n != i+1 {
+		if n := s.durable.Overlay().Records(); n != i+1 {
 			t.Fatalf("the log has %d records after %d changes", n, i+1)
 		}
 	}

@@ -212,7 +212,7 @@ func (s *Store) openForReading() error {
 	if err != nil {
 		return err
 	}
-	if err := layered.View(db, s.overlay.Load(), s.checkUnchanged); err != nil {
+	if err := layered.View(db, s.durable.Overlay(), s.checkUnchanged); err != nil {
 		return errors.Join(err, db.Close())
 	}
 	s.replacing.Lock()
@@ -229,6 +229,7 @@ func (s *Store) closeFile() error {
 }
 
 func (s *Store) closeLocked() error {
+	s.durable.Release()
 	err := s.first.Unmap()
 	s.first = nil
 	return errors.Join(err, s.db.Close())
@@ -243,7 +244,7 @@ func (s *Store) resume(db *bbolt.DB, before os.FileInfo) error {
 	if !os.SameFile(before, now) && s.writer.committed != 0 {
 		return errReplaced
 	}
-	if err := layered.View(db, s.overlay.Load(), s.checkUnchanged); err != nil {
+	if err := layered.View(db, s.durable.Overlay(), s.checkUnchanged); err != nil {
 		return err
 	}
 	if err := s.useFile(db); err != nil {
@@ -269,9 +270,8 @@ func (s *Store) checkUnchanged(tx *layered.Tx) error {
 		failed.missing = true
 	}
 	if tx.ID() != s.writer.committed { // the commit has the overlay
-		s.overlay.Store(nil)
+		s.durable.SetOverlay(nil)
 	}
-	s.unsynced.Store(nil)
 	shares, err := loadShares(tx)
 	if err != nil { // the rest of the mail is worth more than exact shares
 		s.opts.Log.Error("some of the mail is damaged", "cause", err)

@@ -138,7 +138,7 @@ func TestSalvageFromAnEarlierRootLosesNothingInSilence(t *testing.T) {
 					t.Errorf("%s: %s is %q, want %q; the losses are %q", name, key, got[key], value, lost)
 				}
 			}
-			if err := Inspect(t.Context(), path); err == nil && w.overlay.Load() != nil {
+			if err := Inspect(t.Context(), path); err == nil && w.durable.Overlay() != nil {
 				servedBy(t, mustOpen(t, path, w.options)).want(t, "Open with "+name, w.now())
 			}
 		}

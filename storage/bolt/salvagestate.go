@@ -32,6 +32,8 @@ func (r pastBadSectors) ReadAt(b []byte, at int64) (int, error) {
 // unread returns the old file with no page marked as read.
 func (s *salvager) unread() *pages.File { return pages.Open(s.old, s.size) }
 
+const unconfirmedCommit = "a last commit, which may never have been confirmed: only its mail is copied"
+
 // findRoot finds the newest state of the store that can be read. The root stays missing if there is none.
 func (s *salvager) findRoot() error {
 	states, _ := s.file.States() // without any, the root is searched for
@@ -45,6 +47,9 @@ func (s *salvager) findRoot() error {
 	}
 	switch {
 	case named == 0 && later == 1 && s.mayBeTorn(newest):
+		if s.isWholeState(newest) {
+			s.lost(unconfirmedCommit)
+		}
 	case named >= 0 && later > 0 && s.isWholeState(newest):
 		s.root, s.logIsDoubtful = newest, s.bucket(s.root, redoBucket).Missing()
 	case named < 0:

@@ -58,16 +58,15 @@ const noRedo = -1
 // Store is an open store.
 type Store struct {
 	opts        Options
-	path        string                          // the path as it was given, because the process may lack access to the folders above a relative one
-	absolute    string                          // where commits look for the file, also after a change of the working directory
-	memory      *os.File                        // the file of OpenMemory, which has its path only while it is open
-	replacing   sync.RWMutex                    // held by each reader; guards db against replaceFile
-	db          *bbolt.DB                       // the leader of the writer may use it without replacing
-	dbFile      *os.File                        // the descriptor with which db holds the lock; used by the leader only
-	first       pagecache.FirstPages            // the meta pages of db; guarded like db
-	overlay     atomic.Pointer[layered.Overlay] // the changes in the redo log, or nil
-	redo        *liveRedo                       // nil if the file has no redo log; used by the leader only
-	unsynced    atomic.Pointer[keySet]          // the records of a commit that readers may see before its sync has ended, or nil
+	path        string               // the path as it was given, because the process may lack access to the folders above a relative one
+	absolute    string               // where commits look for the file, also after a change of the working directory
+	memory      *os.File             // the file of OpenMemory, which has its path only while it is open
+	replacing   sync.RWMutex         // held by each reader; guards db against replaceFile
+	db          *bbolt.DB            // the leader of the writer may use it without replacing
+	dbFile      *os.File             // the descriptor with which db holds the lock; used by the leader only
+	first       pagecache.FirstPages // the meta pages of db; guarded like db
+	durable     layered.Durable      // what readers see of db, with the changes in the redo log
+	redo        *liveRedo            // nil if the file has no redo log; used by the leader only
 	names       ids.Namer
 	deliveries  ids.Deliveries
 	age         *age.Clock
@@ -209,7 +208,7 @@ func (s *Store) start() error {
 func (s *Store) loadRedo() error {
 	o, err := readRedo(s.db, s.dbFile)
 	if o != nil {
-		s.overlay.Store(o)
+		s.durable.SetOverlay(o)
 		s.redo = &liveRedo{}
 	}
 	return err

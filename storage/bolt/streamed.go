@@ -137,7 +137,7 @@ func (c *compaction) replaceByStream(ctx context.Context, f *os.File) error {
 		return err
 	}
 	return c.replace(func() (_ *bbolt.DB, err error) {
-		o := boltOptions()
+		o := liveOptions()
 		o.OpenFile = func(string, int, os.FileMode) (*os.File, error) { return f, nil }
 		c.to, err = openLocked(c.path, o)
 		return c.to, err

@@ -28,8 +28,6 @@ type txn struct {
 	expired     bool         // expireOnce was called
 	headWhole   bool         // the head matched its checksum when t began
 	changes     *changes.Set // nil if no compaction is running
-	added       keySet       // the keys of the new records of both logs
-	moved       bool         // a settlement has replaced copies with others
 	forced      bool         // commitAnyway was called
 	keepCounted func()       // is called if the store is as t has left it
 }
@@ -41,7 +39,6 @@ func newTxn(tx *layered.Tx, s *Store) (*txn, error) {
 	for _, l := range []*recordLog{&t.mail, &t.hooks} {
 		l.records = t.tracked(l.records)
 		l.owners = t.tracked(l.owners)
-		l.added = &t.added
 	}
 	t.loadShares(s, age)
 	return t, errors.Join(t.mail.loadState(tx), t.hooks.loadState(tx))
@@ -113,11 +110,6 @@ func (t *txn) expireOnce() error {
 
 // finish writes what every commit contains.
 func (t *txn) finish(a *age.Clock) error {
-	// Readers see removals during the last sync of a commit. If lists left out its new records, moved mail would be nowhere.
-	// They leave out all or none, because a list that goes on behind a record never comes back to an earlier one.
-	if t.moved {
-		t.added = nil
-	}
 	if err := t.writeExpiredCopies(); err != nil {
 		return err
 	}
@@ -195,7 +187,7 @@ func (s *Store) viewNow(fn func(*layered.Tx) error) error {
 	defer s.replacing.RUnlock()
 	return guard.Do(func() error {
 		s.first.Touch()
-		return layered.View(s.db, s.overlay.Load(), fn)
+		return s.durable.View(s.db, fn)
 	})
 }
 

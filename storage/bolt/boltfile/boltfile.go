@@ -22,6 +22,8 @@
 //   - Open scans no file that has a list of free pages. The array and the map write the same list.
 //   - Open locks the descriptor that OpenFile returns. Close unlocks through that *os.File, and unmaps even if it is closed.
 //   - A transaction begins by reading the first two pages while it holds locks, and by calling Logger.Debugf.
+//   - Goroutines can share a transaction that only reads. A commit maps the file anew only beyond the field datasz of its
+//     DB, and never beyond MaxSize.
 //   - TxStats.GetNodeCount is above zero once a transaction has written anything.
 //   - A failed commit calls Logger.Errorf with the error before it scans the file. Tx.Rollback does not scan it.
 //

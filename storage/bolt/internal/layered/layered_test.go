@@ -66,7 +66,7 @@ func (s *store) commit(tx *Tx) (repaired int) {
 	limit, isPromised := tx.MaxPages(), !tx.needsCommit
 	repaired, err := tx.ToFile(s.file)
 	must(s.t, err)
-	must(s.t, tx.Commit())
+	must(s.t, new(Durable).Commit(tx))
 	stats := tx.bolt.Stats()
 	if got := stats.GetPageCount(); got > limit && isPromised {
 		s.t.Fatalf("the commit took %d pages, and MaxPages is %d", got, limit)

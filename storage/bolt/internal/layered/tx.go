@@ -53,16 +53,18 @@ type Tx struct {
 	onDurable   []func()
 }
 
-// View calls fn in a transaction that only reads. It must get o, which may be nil, before it is called: a later commit
-// has the changes of o, and View then leaves it out.
+// View calls fn in a transaction that only reads, for a file that nobody writes meanwhile. It leaves out o, which may be
+// nil, if a later commit has its changes.
 func View(db *bbolt.DB, o *Overlay, fn func(*Tx) error) error {
-	return boltfile.View(db, func(from *bbolt.Tx) error {
-		tx := &Tx{bolt: from}
-		if o != nil && o.commit == from.ID() {
-			tx.over = Overlay{records: o.records, top: o.top}
-		}
-		return fn(tx)
-	})
+	return boltfile.View(db, func(from *bbolt.Tx) error { return fn(reading(from, o)) })
+}
+
+func reading(from *bbolt.Tx, o *Overlay) *Tx {
+	tx := &Tx{bolt: from}
+	if o != nil && o.commit == from.ID() {
+		tx.over = Overlay{records: o.records, top: o.top}
+	}
+	return tx
 }
 
 // Update calls fn in a transaction that writes to a file without an overlay, and commits it.
@@ -81,7 +83,7 @@ func Update(db *bbolt.DB, fn func(*Tx) error) error {
 var errBypassed = errors.New("a commit has left out the changes in the log")
 
 // Begin begins a transaction that collects its changes on top of o, which may be nil. The caller ends it with Rollback,
-// also after Logged or Commit. Only one such transaction may be open.
+// also after Logged or Durable.Commit. Only one such transaction may be open.
 func Begin(db *bbolt.DB, o *Overlay) (*Tx, error) {
 	from, err := db.Begin(false)
 	if err != nil {
@@ -225,15 +227,6 @@ func applyItem(b *bbolt.Bucket, item *overlay.Item) (err error) {
 		}
 	}
 	return apply(inner, item.Inner)
-}
-
-// Commit commits a transaction that writes to the file.
-func (tx *Tx) Commit() error {
-	if err := tx.bolt.Commit(); err != nil {
-		return err
-	}
-	tx.endDurable()
-	return nil
 }
 
 // Rollback ends tx. The error is bbolt's ErrTxClosed if it has ended.
