@@ -164,7 +164,7 @@ func TestSalvagePrefersTheLogToACommitThatLacksASector(t *testing.T) {
 				default:
 					continue
 				}
-				got, lost := r.salvage(t, writeStore(t, c.file(func(sector int) bool { return sector/unit != lacking/unit })))
+				got, lost := r.salvageAfterCut(t, writeStore(t, c.file(func(sector int) bool { return sector/unit != lacking/unit })))
 				if got.want(t, fmt.Sprint("without sector ", lacking), c.allowed...); len(lost) > 0 {
 					t.Errorf("without %d sectors at %d: got the losses %q, want none", unit, lacking, lost)
 				}
@@ -180,6 +180,13 @@ func (w *workload) salvage(t *testing.T, path string) (got served, lost []string
 	_, err := Salvage(t.Context(), path, to, w.options, func(what string) { lost = append(lost, what) })
 	must(t, err)
 	return w.servedFrom(t, "Salvage", to), lost
+}
+
+// salvageAfterCut is salvage without the report of the commit that a power cut has interrupted.
+func (w *workload) salvageAfterCut(t *testing.T, path string) (got served, lost []string) {
+	t.Helper()
+	got, lost = w.salvage(t, path)
+	return got, slices.DeleteFunc(lost, func(what string) bool { return what == unconfirmedCommit })
 }
 
 // streamFile is CopyFile as it works for a large file on a 32-bit board.
@@ -232,7 +239,7 @@ func (w *workload) wantInEveryCommand(t *testing.T, raw []byte, allowed []served
 	w.servedFrom(t, "CopyFile", save(t, f, err)).want(t, "CopyFile", want)
 	f, err = streamFile(t, path)
 	w.servedFrom(t, "a streamed copy", save(t, f, err)).want(t, "a streamed copy", want)
-	salvaged, lost := w.salvage(t, path)
+	salvaged, lost := w.salvageAfterCut(t, path)
 	if salvaged.want(t, "Salvage", allowed...); len(lost) > 0 {
 		t.Errorf("Salvage: got the losses %q, want none", lost)
 	}
@@ -285,9 +292,8 @@ func TestAStoreWhoseOnlyMailIsInTheLogIsNotEmpty(t *testing.T) {
 	}
 }
 
-// bbolt shows a commit during its last sync, and the store then hides only new mail and deliveries. They are what a
-// reader would act on.
-func TestNoReaderSeesARecordOrNewMailBeforeItsLastSyncHasEnded(t *testing.T) {
+// bbolt itself shows a commit during its last sync. A reader that waited for the writer would hang here.
+func TestNoReaderSeesAChangeBeforeItsLastSyncHasEnded(t *testing.T) {
 	disk, w := watchDisk(t), newWorkload(t, 2) // one change in three is a commit
 	for i, change := range append(w.everyChange(), w.add("very large", 30_000, "ann")) {
 		before, syncs := w.now(), 0
@@ -300,13 +306,8 @@ func TestNoReaderSeesARecordOrNewMailBeforeItsLastSyncHasEnded(t *testing.T) {
 				if err != nil {
 					t.Error(err)
 				}
-				var shown []string
-				if syncs++; syncs == 2 {
-					shown = slices.DeleteFunc(got.changedKeys(before), func(key string) bool {
-						return before[key] == "" && (served{key: ""}).count("mail", "note", "delivery") > 0
-					})
-				}
-				got.wantBut(t, fmt.Sprint("change ", i, ", sync ", syncs), before, shown)
+				syncs++
+				got.want(t, fmt.Sprint("change ", i, ", sync ", syncs), before)
 				return 0
 			})
 		})

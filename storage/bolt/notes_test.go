@@ -222,26 +222,6 @@ func testAChangeToANoteIsListedWhenReadersSeeIt(t *testing.T, o Options) {
 	}
 }
 
-func TestMovedMailIsInOnePlaceDuringTheLastSync(t *testing.T) {
-	bothWays(t, testMovedMailIsInOnePlaceDuringTheLastSync)
-}
-
-func testMovedMailIsInOnePlaceDuringTheLastSync(t *testing.T, o Options) {
-	s, id, _ := withNote(t, o)
-	sequence, _ := s.names.Sequence(noteOwner, id)
-	d, err := s.newDeposit([]storage.Envelope{{Recipients: []string{"bob"}, Body: []byte("x")}})
-	must(t, err)
-	var seen []string
-	must(t, s.add(t.Context(), d.task(func(x *txn) error {
-		x.tx.NeedCommit()
-		x.tx.OnDurable(func() { seen = slices.Concat(listIDs(t, s, "ann"), listIDs(t, s, "bob")) }) // runs before the store's own function
-		return x.settle(sequenceKey(sequence), storage.Settlement{}, []owner{ownerOf("ann")}, d)
-	})))
-	if len(seen) != 1 {
-		t.Errorf("the two mailboxes have %q, want one message", seen)
-	}
-}
-
 func TestAChangeToANoteThatIsRolledBackIsNotListed(t *testing.T) {
 	bothWays(t, testAChangeToANoteThatIsRolledBackIsNotListed)
 }

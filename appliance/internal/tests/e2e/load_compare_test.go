@@ -227,9 +227,13 @@ func inTurns(t *testing.T, sides [2]side, relays [2]*relay, conns, n int, do fun
 func depositRate(size, conns, n int) measurement {
 	return func(t *testing.T, sides [2]side) [2]figure {
 		relays, mail := [2]*relay{sides[0].start(t, wide()...), sides[1].start(t, wide()...)}, newMailing(t, size, n/10)
-		figures := inTurns(t, sides, relays, conns, n, mail.deposit)
+		const first = 2 // The first deposit after a start creates the redo log, and the second waits for that.
+		for _, r := range relays {
+			share(t, r.connections(t, 1), first, mail.deposit)
+		}
+		figures := inTurns(t, sides, relays, conns, n, func(c *connection, i int) error { return mail.deposit(c, first+i) })
 		for i, r := range relays {
-			if err := mail.checkStored(t, r, n); err != nil {
+			if err := mail.checkStored(t, r, first+n); err != nil {
 				t.Fatalf("%s: %v", sides[i].program, err)
 			}
 		}
