@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
@@ -39,7 +40,8 @@ func (d Delete) name() string {
 	if len(d.Which) != 1 {
 		return ""
 	}
-	if _, isNumber := wallet.ParseNumber(d.Which[0]); isNumber || strings.Trim(d.Which[0], "0123456789 ") == "" {
+	bare := strings.Join(strings.Fields(contacts.Fold(d.Which[0])), "") // without all that the search for a name ignores
+	if _, isNumber := wallet.ParseNumber(bare); isNumber || strings.Trim(bare, "0123456789") == "" {
 		return ""
 	}
 	return d.Which[0]
