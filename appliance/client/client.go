@@ -74,6 +74,8 @@ type Client struct {
 	// RawParts tells the relay that the owner's reader joins files from raw parts (docs/clients/parts.md), which are a
 	// quarter smaller. The relay announces that to senders until a fetch does not say so.
 	RawParts bool
+	// Bystander tells the relay that a fetch leaves the mail for another reader, so its RawParts changes no announcement.
+	Bystander bool
 	// After, if it is not "", is the id of the message after which a fetch begins. The reference service ignores it.
 	After string
 

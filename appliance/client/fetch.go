@@ -48,17 +48,19 @@ type Message struct {
 func (c *Client) Receive(ctx context.Context, p Proof, wait time.Duration, save func(Message) error) error {
 	r, err := jsonRequest("/api/v1/messages/fetch", struct {
 		Proof
-		Wait     int64    `json:"wait,omitempty"`
-		Archive  bool     `json:"archive,omitempty"`
-		Losses   bool     `json:"losses,omitempty"`
-		Peek     bool     `json:"peek,omitempty"`
-		IDsOnly  bool     `json:"idsOnly,omitempty"`
-		After    string   `json:"after,omitempty"`
-		Next     bool     `json:"next,omitempty"`
-		Saved    []string `json:"saved,omitzero"`
-		RawParts bool     `json:"rawParts,omitempty"`
-		MaxBytes int64    `json:"maxBytes,omitempty"` // a relay then ends the list where the client would cut it
-	}{p, int64(wait / time.Second), c.Archive, c.losses != nil, c.Peek, c.Discard, c.After, c.spare != nil, c.saved.member(), c.RawParts, min(max(c.MaxAnswer, 0), math.MaxInt32)})
+		Wait      int64    `json:"wait,omitempty"`
+		Archive   bool     `json:"archive,omitempty"`
+		Losses    bool     `json:"losses,omitempty"`
+		Peek      bool     `json:"peek,omitempty"`
+		IDsOnly   bool     `json:"idsOnly,omitempty"`
+		After     string   `json:"after,omitempty"`
+		Next      bool     `json:"next,omitempty"`
+		Saved     []string `json:"saved,omitzero"`
+		RawParts  bool     `json:"rawParts,omitempty"`
+		Bystander bool     `json:"bystander,omitempty"`
+		MaxBytes  int64    `json:"maxBytes,omitempty"` // a relay then ends the list where the client would cut it
+	}{p, int64(wait / time.Second), c.Archive, c.losses != nil, c.Peek, c.Discard, c.After, c.spare != nil, c.saved.member(), c.RawParts, c.Bystander,
+		min(max(c.MaxAnswer, 0), math.MaxInt32)})
 	if err != nil {
 		return err
 	}
@@ -96,11 +98,12 @@ func (c *Client) MarkRead(ctx context.Context, owner *identity.Identity, after s
 func (c *Client) markReadWith(ctx context.Context, p Proof, after string) error {
 	r, err := jsonRequest("/api/v1/messages/fetch", struct {
 		Proof
-		After    string   `json:"after,omitempty"`
-		Limit    int      `json:"limit"`
-		Saved    []string `json:"saved,omitzero"`
-		RawParts bool     `json:"rawParts,omitempty"`
-	}{p, after, 1, c.saved.member(), c.RawParts})
+		After     string   `json:"after,omitempty"`
+		Limit     int      `json:"limit"`
+		Saved     []string `json:"saved,omitzero"`
+		RawParts  bool     `json:"rawParts,omitempty"`
+		Bystander bool     `json:"bystander,omitempty"`
+	}{p, after, 1, c.saved.member(), c.RawParts, c.Bystander})
 	if err != nil {
 		return err
 	}

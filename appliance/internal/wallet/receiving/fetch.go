@@ -25,7 +25,7 @@ type collector struct {
 	senders   *lookups // looks up the senders of new mail
 	gatherer  *gatherer
 	warnings  *warnings
-	peek      *peek               // nil unless the mail stays at the relays as unread
+	peek      *peek               // nil unless a page watches the relays
 	unsorted  *unsorted           // nil unless the mailbox is a wallet's, and read removes mail from it
 	silences  *transport.Silences // learns which fetches have timed out; may be nil
 	// headStart is how long follow waits for the first answers of the relays before it shows mail.
@@ -217,7 +217,9 @@ func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox
 func (c collector) fetchAnswers(ctx context.Context, relay client.Client, s *sorter, wait time.Duration) error {
 	relay.Archive = c.flags.Archive
 	// The owner is warned if a wallet does not fetch its mail. The visit marks parts as read, without a second download.
-	relay.Peek = isOfWallet(c.owner) || !s.keepAll || c.peek != nil
+	relay.Peek = isOfWallet(c.owner) || !(c.flags.Keep || c.flags.Archive)
+	// A page announces raw parts when it comes into sight. While it waits, an older reader that takes the mail has the last word.
+	relay.Bystander = c.peek != nil && wait > 0
 	for room := int64(maxAnswers * usualAnswerBytes); ; wait = 0 {
 		relay.After = s.after
 		removed := s.removed

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 )
 
-// peek makes a collector leave all mail at the relays as unread, and report on all relays together.
+// peek makes a collector leave all mail at the relays, and report on all relays together.
 type peek struct {
 	hasLeft *atomic.Bool // is set when a message stays at a relay
 	report  func(error)
@@ -35,7 +35,8 @@ func (p *peek) note(c collector, address string, err error) {
 	p.report(err)
 }
 
-// Watch saves mail as it arrives, until ctx ends. The mail stays at the relays as unread, for Fetch or for another reader.
+// Watch saves mail as it arrives, until ctx ends. The mail stays at the relays, for Fetch or for another reader. It counts
+// as unread there, except with --keep.
 // After each call to a relay, report gets the failures of all relays, or nil.
 func (m *Mailbox) Watch(ctx context.Context, report func(error)) {
 	c, err := m.collector(ctx)

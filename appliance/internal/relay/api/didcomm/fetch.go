@@ -40,7 +40,7 @@ func (a *API) fetch(w http.ResponseWriter, r *http.Request) error {
 	}
 	memory := request.Of(r).Memory
 	memory.FreeAll() // q does not refer to the request body
-	if a.NoteReader != nil && !q.archive && !q.idsOnly {
+	if a.NoteReader != nil && !q.archive && !q.idsOnly && !q.bystander {
 		a.NoteReader(r.Context(), q.owner, q.rawParts)
 	}
 	if q.page.wait > 0 {
@@ -129,7 +129,8 @@ type query struct {
 	idsOnly bool // the client needs no envelopes
 	losses  bool // the client requests the counts of its losses
 
-	rawParts bool // the client's reader takes raw parts
+	rawParts  bool // the client's reader takes raw parts
+	bystander bool // another reader may take the mail
 
 	saved map[string]bool // the ids of the messages that need no envelope
 }
@@ -160,6 +161,9 @@ func (a *API) readQuery(r *http.Request) (q query, err error) {
 		return query{}, err
 	}
 	if q.rawParts, err = parseBool(s.rawParts, "rawParts"); err != nil {
+		return query{}, err
+	}
+	if q.bystander, err = parseBool(s.bystander, "bystander"); err != nil {
 		return query{}, err
 	}
 	if q.saved, err = s.savedIDs(); err != nil {

@@ -46,6 +46,7 @@ type signedRequest struct {
 	peek, idsOnly      jsontext.Value // a fetch reads them
 	maxBytes           jsontext.Value // a fetch reads it
 	losses             jsontext.Value // a fetch and a report read it
+	bystander          jsontext.Value // a fetch reads it
 	saved, rawParts    jsontext.Value // a fetch reads them
 	endpoint, message  jsontext.Value // a delivery reads them
 	url, code          jsontext.Value // a notify reads them
@@ -109,7 +110,7 @@ func parseSigned(body []byte) (s signedRequest, err error) {
 		"archive": &s.archive, "ids": &s.ids, "discard": &s.discard, "discardBefore": &s.discardBefore,
 		"wait": &s.wait, "limit": &s.limit, "after": &s.after, "losses": &s.losses, "peek": &s.peek, "idsOnly": &s.idsOnly, "maxBytes": &s.maxBytes,
 		"endpoint": &s.endpoint, "message": &s.message,
-		"url": &s.url, "code": &s.code, "saved": &s.saved, "rawParts": &s.rawParts,
+		"url": &s.url, "code": &s.code, "saved": &s.saved, "rawParts": &s.rawParts, "bystander": &s.bystander,
 		"policy": &s.policy, "constraints": &s.constraints, "revision": &s.revision,
 	}
 	err = api.Object(body, func(name string, value jsontext.Value) {
