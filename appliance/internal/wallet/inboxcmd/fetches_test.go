@@ -69,3 +69,12 @@ func TestAWarningStandsOnceAndGoesWithItsCause(t *testing.T) {
 	holds = false
 	want(t, "without the cause", len(n.all()), 0)
 }
+
+func TestTheNewestEventOfACauseReplacesTheEarlierOnes(t *testing.T) {
+	var n notices
+	notify := notice.Func(n.take).While("refusals", nil)
+	notify.Warn("1 refused")
+	notify.Warn("4 refused")
+	want(t, "notices", len(n.all()), 1)
+	want(t, "text", n.all()[0].Text, "4 refused")
+}

@@ -68,6 +68,9 @@ func (n *notices) keep(next keptNotice) {
 	if i := n.indexOf(next.cause); i >= 0 {
 		k := &n.kept[i]
 		k.Time, k.Token, k.IsWarning = next.Time, next.Token, k.IsWarning || next.IsWarning
+		if next.holds == nil { // the newest event
+			k.Text = next.Text
+		}
 		return
 	}
 	n.lastID++

@@ -96,7 +96,11 @@ func (a adviser) reportLosses(address, mailbox string, counted status.Losses, of
 	if ofArchive {
 		texts = wallet.SkippedTexts(place, address, a.ownerFlags(), refused)
 	}
-	unwritten := a.Notify.WarnEach(texts)
+	notify := a.Notify
+	if expired.Count == 0 && len(texts) == 1 { // a full mailbox refuses again and again
+		notify = notify.While("refusals at "+mailbox, nil)
+	}
+	unwritten := notify.WarnEach(texts)
 	if unwritten != nil || shown == before { // both have their times in UTC
 		return unwritten == nil
 	}
