@@ -6,7 +6,7 @@ export default [
   js.configs.recommended,
   { rules: { 'eqeqeq': 'error', 'no-var': 'error', 'prefer-const': 'error' } },
   {
-    files: ['appliance/internal/relay/api/invitation/script/*.js', 'appliance/internal/network/localpage/{files,photos,positions,geotag/*}.js', 'appliance/internal/wallet/inboxcmd/script/*.js'],
+    files: ['appliance/internal/relay/api/invitation/script/*.js', 'appliance/internal/network/localpage/{files,photos,shrinking,positions,geotag/*}.js', 'appliance/internal/wallet/inboxcmd/script/*.js'],
     languageOptions: { sourceType: 'script', globals: globals.browser },
     rules: {
       // A name of a file stays text, and a draft stays in memory.

@@ -17,6 +17,8 @@ var (
 	filesScript string
 	//go:embed photos.js
 	photosScript string
+	//go:embed shrinking.js
+	shrinkingScript string
 	//go:embed positions.js
 	positionsScript string
 	//go:embed geotag/scanner.js
@@ -32,7 +34,7 @@ var (
 // AttachingScript returns the script with which a page takes a sender's files, removes their positions, and makes smaller
 // copies of photos.
 func AttachingScript() string {
-	return scannerScript + metadataScript + picturesScript + moviesScript + photosScript + filesScript + positionsScript
+	return scannerScript + metadataScript + picturesScript + moviesScript + photosScript + shrinkingScript + filesScript + positionsScript
 }
 
 // Styled returns a document with the icon, and with shared.css at the start of its style element.

@@ -59,6 +59,34 @@ func checkInboxPhotos(t *testing.T, b *tab) {
 	}
 }
 
+func checkInboxShrinkingOffer(t *testing.T, b *tab) {
+	const offered = "!writingUI.shrinking.hidden"
+	_, ann, ben := annAndBen(t)
+	ben.must(t, "send", "Ann", "Photos?")
+	b.openInbox(t, ann)
+	b.chooseRow(t, "Photos?")
+	b.sees(t, "#writing", "Your reply")
+	b.do(t, "choose", savedAs(t, "garden.HEIC", noiseOf(600_000)))
+	b.finds(t, "[writing.draft.files[0]?.canShrink, "+offered+"]", "false,false")
+
+	b.do(t, "choose", savedAs(t, "video", noiseOf(2_735_000)))
+	b.do(t, "choose", savedAs(t, "a.jpg", phonePhoto(t, 1600, 1200)))
+	b.do(t, "choose", savedAs(t, "more", noiseOf(240_000)))
+	b.finds(t, offered, "true")
+	b.do(t, "click", "#shrink")
+	b.sees(t, "#outcome", "smaller now")
+	b.do(t, "click", "#send")
+	b.sees(t, "#outcome", "Not sent", "the limit is 3.4 MB")
+	b.finds(t, offered, "false") // no legible copy fits
+
+	b.do(t, "click", "#uploads [aria-label='Remove more']")
+	b.finds(t, offered, "true")
+	b.do(t, "click", "#shrink")
+	b.sees(t, "#outcome", "smaller now")
+	b.do(t, "click", "#send")
+	b.sees(t, "#left", "Your message to Ben has been sent.") // in parts
+}
+
 func checkInboxUndo(t *testing.T, b *tab) {
 	const undo, height = "[1, 2, 3].forEach(() => document.execCommand('undo')), " + draftText, "document.getElementById('draft').offsetHeight > 200"
 	r, ann, ben := annAndBen(t)

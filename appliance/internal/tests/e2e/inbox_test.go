@@ -96,6 +96,7 @@ func TestTheInbox(t *testing.T) {
 		t.Run("marks no later message", func(t *testing.T) { checkInboxMarking(t, b) })
 		t.Run("names a stranger and sends files", func(t *testing.T) { checkInboxAttaching(t, b) })
 		t.Run("takes pasted files and makes photos smaller", func(t *testing.T) { checkInboxPhotos(t, b) })
+		t.Run("offers smaller photos only where they help", func(t *testing.T) { checkInboxShrinkingOffer(t, b) })
 		t.Run("undoes only within a draft", func(t *testing.T) { checkInboxUndo(t, b) })
 		t.Run("has a banner only for a failure out of sight", func(t *testing.T) { checkInboxBanners(t, b) })
 		t.Run("keeps drafts across links", func(t *testing.T) { checkInboxNewLink(t, b) })

@@ -34,6 +34,7 @@ var (
 type ticket struct {
 	Token   string `json:"token"`
 	Refusal string `json:"refusal"` // why the draft cannot be sent, or ""
+	Limit   int64  `json:"limit"`   // as in outcome
 }
 
 // outcome is the result of an attempt. A token that this run of the command has not issued, or has forgotten, sends nothing.
@@ -41,6 +42,7 @@ type ticket struct {
 type outcome struct {
 	State  sent.State `json:"state"`
 	Reason string     `json:"reason"`
+	Limit  int64      `json:"limit"` // the bytes that the recipient's relay takes, if the draft has more, and otherwise 0
 }
 
 // attempt is one Send of a draft. The first of submit and end decides its outcome, and all later calls repeat that.
@@ -89,7 +91,8 @@ func (l *attempts) find(token string) *attempt {
 func (s *server) prepare(d draft) (ticket, error) {
 	a := &attempt{token: uuid.NewString()}
 	if err := s.plan(a, d); err != nil {
-		return ticket{a.token, s.report(a, sent.NotSent, err).Reason}, nil
+		refusal := s.report(a, sent.NotSent, err)
+		return ticket{a.token, refusal.Reason, refusal.Limit}, nil
 	}
 	s.attempts.add(a)
 	return ticket{Token: a.token}, nil
@@ -163,7 +166,7 @@ func (s *server) report(a *attempt, state sent.State, err error) outcome {
 	if errors.Is(err, errInterrupted) {
 		err = errInterrupted // without the name of the file
 	}
-	result := outcome{state, plainCause(err.Error())}
+	result := outcome{state, plainCause(err.Error()), sending.LimitIn(err)}
 	if state == sent.Waiting {
 		cli.Warn("%v", err)
 		return result

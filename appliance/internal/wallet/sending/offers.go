@@ -198,8 +198,20 @@ func checkRoom(o transport.Offer, route did.Route, bytes int64) error {
 	case limit == MaxDraftBytes:
 		why = ", because no relay takes more"
 	}
-	return unfit{fmt.Errorf("the message is too large for %s: it has %s, and the limit is %s%s",
-		relayAt(route), roundedUp(bytes), cli.FileSize(limit), why)}
+	err := fmt.Errorf("the message is too large for %s: it has %s, and the limit is %s%s", relayAt(route), roundedUp(bytes), cli.FileSize(limit), why)
+	return unfit{sizeError{err, limit}}
+}
+
+// sizeError is the error for a message that has more bytes than a relay takes.
+type sizeError struct {
+	error
+	limit int64
+}
+
+// LimitIn returns how many bytes the recipient's relay takes if err says that a message has more, and otherwise 0.
+func LimitIn(err error) int64 {
+	over, _ := errors.AsType[sizeError](err)
+	return over.limit
 }
 
 // roundedUp returns the size of a message so that it never looks smaller than a limit that it exceeds.

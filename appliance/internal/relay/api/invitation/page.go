@@ -43,8 +43,6 @@ var (
 	awakeJS string
 	//go:embed script/waiting.js
 	waitingJS string
-	//go:embed script/shrinking.js
-	shrinkingJS string
 	//go:embed script/taps.js
 	tapsJS string
 	//go:embed script/form.js
@@ -58,7 +56,7 @@ var (
 	withForm = sync.OnceValue(func() string {
 		// The attribute keeps Cloudflare's Rocket Loader from replacing the element.
 		script := `<script data-cfasync="false">` + encodingJS + x25519JS + envelopeJS + depositJS + compressJS + patienceJS + flightJS +
-			partsJS + transferJS + awakeJS + waitingJS + shrinkingJS + tapsJS + localpage.AttachingScript() + formJS + "</script>"
+			partsJS + transferJS + awakeJS + waitingJS + tapsJS + localpage.AttachingScript() + formJS + "</script>"
 		return strings.NewReplacer("{{form}}", formHTML, "{{script}}", script).Replace(localpage.Styled(pageHTML))
 	})
 	formPolicy = sync.OnceValue(func() string { return localpage.PolicyOf(withForm()) })

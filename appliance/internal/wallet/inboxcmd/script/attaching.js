@@ -1,6 +1,6 @@
 // Keeps the files and folders of a draft, and makes smaller copies of its photos. It calls nobody.
-/* global element, count, size, button, pictureOf, withinBudget, MAX_SHOWN_PIXELS, keepReadable, readableFile, isPhoto, isCanvasFaithful, shrink, state,
-  checkPosition, positionNoteOf, DroppedFolder, reasonOf, writingUI, attachmentsOf, keptDrafts, changeDraft, showDraft, warnOfDraft */
+/* global element, count, size, button, pictureOf, withinBudget, MAX_SHOWN_PIXELS, keepReadable, readableFile, isPhoto, shrink, state,
+  findShrinkable, planShrinking, checkPosition, positionNoteOf, DroppedFolder, reasonOf, writingUI, attachmentsOf, keptDrafts, changeDraft, showDraft, warnOfDraft */
 /* exported attachAll, shrinkPhotos, uploadOf, folderItemOf */
 'use strict';
 
@@ -10,10 +10,9 @@
  * @property {File} original
  * @property {File} file the original, or a smaller copy
  * @property {Position} [position]
- * @property {boolean} canShrink is true only for a large photo
+ * @property {boolean} [canShrink] is set only for a large photo
  */
 
-const PHOTO_BYTES = 500_000; // by default, five fit into a message
 const MAX_THUMBNAIL_BYTES = 16 << 20;
 
 /**
@@ -23,7 +22,15 @@ const MAX_THUMBNAIL_BYTES = 16 << 20;
  */
 function isWithinLimit({ text, files, folders }, ...more) {
   const counted = [...files.map(({ file }) => file), ...more].filter((file) => !isPhoto(file));
-  return [new Blob([text]), ...counted, ...folders].reduce((sum, part) => sum + part.size, 0) <= state.maxDraftBytes;
+  return sizeOfAll(text, [...counted, ...folders]) <= state.maxDraftBytes;
+}
+
+/**
+ * @param {string} text
+ * @param {{size: number}[]} attachments
+ */
+function sizeOfAll(text, attachments) {
+  return attachments.reduce((sum, part) => sum + part.size, new Blob([text]).size);
 }
 
 function sizeLimitText() {
@@ -100,30 +107,28 @@ async function attachFiles(draft, chosen) {
       continue;
     }
     keepReadable([file], keptDrafts().flatMap(({ files }) => files.map(({ original }) => original)), state.maxDraftBytes);
-    const upload = { id: crypto.randomUUID(), original: file, file, canShrink: false };
+    const upload = { id: crypto.randomUUID(), original: file, file };
     draft.files.push(upload);
     checkPosition(upload).then(showDraft);
   }
   if (refused.length > 0) changeDraft(draft, 'failed', `Too large, so not attached: ${refused.join(', ')}. ${sizeLimitText()}`);
   else changeDraft(draft, 'editing');
-  const large = draft.files.filter(({ file }) => chosen.includes(file) && isPhoto(file) && file.size > PHOTO_BYTES);
-  if (large.length === 0 || !await isCanvasFaithful()) return;
-  for (const photo of large) photo.canShrink = true;
+  await findShrinkable(draft.files.filter(({ file }) => chosen.includes(file)), draft.limit || state.maxDraftBytes);
   showDraft();
 }
 
 /** @param {Draft} draft */
-function largePhotosOf({ files }) {
-  return files.filter(({ canShrink, file, original }) => canShrink && file === original);
+function shrinkingPlanOf({ text, files, folders, limit }) {
+  return planShrinking(files, sizeOfAll(text, [...files.map(({ file }) => file), ...folders]), limit || state.maxDraftBytes);
 }
 
 /** @param {Draft} draft */
 async function shrinkPhotos(draft) {
-  const photos = largePhotosOf(draft);
+  const { photos, copyBytes } = shrinkingPlanOf(draft);
   for (const [i, photo] of photos.entries()) {
     changeDraft(draft, 'shrinking', `Making photo ${i + 1} of ${photos.length} smaller…`);
     try {
-      replaceFile(photo, await shrink(await readableFile(photo.original), PHOTO_BYTES));
+      replaceFile(photo, await shrink(await readableFile(photo.original), copyBytes));
     } catch {
       photo.canShrink = false;
     }

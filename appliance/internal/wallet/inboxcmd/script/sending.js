@@ -99,11 +99,11 @@ async function makeAttempt(draft, dropped, recipient, transfer) {
   const { signal } = transfer.stop;
   const [files, folders] = await Promise.all([filesToSend(draft), Promise.all(dropped.map((folder) => folder.toSend(signal)))]);
   const listings = { files: files.map(({ listing }) => listing), folders: folders.map(({ listing }) => listing) };
-  const { token, refusal } = await ask('prepare', { ...recipient, text: draft.text, ...listings }, signal);
+  const { token, refusal, limit } = await ask('prepare', { ...recipient, text: draft.text, ...listings }, signal);
   draft.token = token;
   const attempt = { token, content: fingerprintOf(draft) };
   if (refusal) {
-    takeOutcome(draft, attempt, { state: 'not sent', reason: refusal });
+    takeOutcome(draft, attempt, { state: 'not sent', reason: refusal, limit });
     return;
   }
   const body = new Blob([...files, ...folders].flatMap(({ contents }) => contents));
@@ -156,8 +156,9 @@ function unreadableText({ name }) {
  * @param {Attempt} attempt
  * @param {Outcome} outcome
  */
-function takeOutcome(draft, attempt, { state, reason }) {
+function takeOutcome(draft, attempt, { state, reason, limit }) {
   if (state === 'unknown') return false;
+  draft.limit = limit;
   attempt.hasGone = state !== 'not sent';
   draft.banner?.remove(); // the doubt is over, and the command has its own notice for a failure
   if (attempt.hasGone && attempt.content !== fingerprintOf(draft)) {

@@ -14,7 +14,7 @@
  * @typedef {{turns: {received?: Row, own?: OwnMessage}[], unreadBefore: string[], hasAllUnread: boolean, isComplete: boolean,
  *   hasEarlier: boolean, doubtful: number, problem: string}} Conversation
  * @typedef {{id: string, text: string, isCut: boolean}} TurnText
- * @typedef {{state: 'sent' | 'waiting' | 'not sent' | 'unknown', reason: string}} Outcome
+ * @typedef {{state: 'sent' | 'waiting' | 'not sent' | 'unknown', reason: string, limit: number}} Outcome
  * @typedef {{id: number, text: string, isWarning: boolean, time: string, token?: string}} Notice
  * @typedef {{key: string, state: string, name: string, start: string, nextTry?: string, until: string, cause: string, canTry: boolean}} Queued
  * @typedef {{sender: Sender, name: string, messages: number}} Share
@@ -40,7 +40,7 @@
  * @property {[string[], boolean]} unread
  * @property {[{ids: string[], with: string}, Tally]} count
  * @property {[string[], boolean]} delete
- * @property {[{contact?: string, replyTo?: string, text: string, files: DraftFile[], folders: DraftFolder[]}, {token: string, refusal: string}]} prepare
+ * @property {[{contact?: string, replyTo?: string, text: string, files: DraftFile[], folders: DraftFolder[]}, {token: string, refusal: string, limit: number}]} prepare
  * @property {[string, Outcome]} end
  * @property {[{id: string, to: string}, {}]} cancel
  * @property {[string, {}]} try

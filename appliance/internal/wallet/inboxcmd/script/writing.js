@@ -1,5 +1,5 @@
 // Runs the box for a reply or a new message. Drafts exist only in the memory of this tab.
-/* global element, part, setText, showItems, takeDropsAndPastes, closeAllBut, attachAll, largePhotosOf, shrinkPhotos,
+/* global element, part, setText, showItems, takeDropsAndPastes, closeAllBut, attachAll, shrinkingPlanOf, shrinkPhotos,
   uploadOf, folderItemOf, DroppedFolder, sendDraft, refresh */
 /* exported startWriting, writeTo, hideWriting, moveDraft, draftInSight, clearFailuresOfLink, changeDraft */
 'use strict';
@@ -16,6 +16,7 @@
  *   'failed' is any other failure.
  * @property {string} outcome explains the state
  * @property {string} [token] of the last attempt
+ * @property {number} [limit] as in the outcome of the last attempt
  * @property {Transfer} [transfer] until the command has all files
  * @property {Attempt} [unconfirmed] an attempt that may have gone out. It outlasts an empty draft, whose text undo can bring back.
  * @property {HTMLElement} [banner] reports a failure until the draft is in sight
@@ -174,7 +175,7 @@ function showDraft() {
   if (draft !== draftOfBox || draft.text !== writingUI.text.value) renewBox(draft);
   writingUI.growing.dataset.text = draft.text.slice(0, MAX_GROWING_LENGTH);
   showItems(writingUI.files, attachmentsOf(draft), (item) => item instanceof DroppedFolder ? folderItemOf(draft, item) : uploadOf(draft, item));
-  writingUI.shrinking.hidden = largePhotosOf(draft).length === 0;
+  writingUI.shrinking.hidden = shrinkingPlanOf(draft).photos.length === 0;
   writingUI.text.readOnly = writingUI.attached.disabled = writingUI.attach.disabled = writingUI.chooser.disabled = isLocked();
   writingUI.send.ariaDisabled = String(isLocked());
   writingUI.transfer.hidden = !draft.transfer;

@@ -3,6 +3,8 @@
 /* exported findShrinkable, planShrinking */
 'use strict';
 
+/** @typedef {{original: File, file: File, canShrink?: boolean}} Shrinkable file is the original, or a smaller copy */
+
 const PHOTO_BYTES = 500_000; // by default, five fit into a message, and into a sender's share
 const SHARE_OF_COPIES = 0.9; // of the room, whose rest is for their names and for more text
 const MAX_SQUEEZE = 5; // a copy that is smaller than the usual one by a larger factor is hardly legible
@@ -14,7 +16,7 @@ function usualCopyBytes(limit) {
 
 /**
  * Sets canShrink for the large photos among new attachments.
- * @param {Attachment[]} added
+ * @param {Shrinkable[]} added
  * @param {number} limit of a message, in bytes
  */
 async function findShrinkable(added, limit) {
@@ -44,12 +46,14 @@ async function isDecodable(photo) {
 
 /**
  * Returns the photos to shrink, and the size of copies with which the draft fits. If no legible copies fit, it returns no photos.
- * @param {Attachment[]} attachments
+ * A draft that is too large may get new copies in place of earlier ones.
+ * @template {Shrinkable} T
+ * @param {T[]} attachments
  * @param {number} bytes of the draft
  * @param {number} limit of a message, in bytes
  */
 function planShrinking(attachments, bytes, limit) {
-  const photos = attachments.filter(({ canShrink, file, original }) => canShrink && file === original);
+  const photos = attachments.filter(({ canShrink, file, original }) => canShrink && (file === original || bytes > limit));
   const room = limit - photos.reduce((others, { file }) => others - file.size, bytes);
   const copyBytes = Math.min(PHOTO_BYTES, SHARE_OF_COPIES * room / photos.length);
   return { photos: copyBytes >= usualCopyBytes(limit) / MAX_SQUEEZE ? photos : [], copyBytes };
