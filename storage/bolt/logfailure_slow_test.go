@@ -149,6 +149,45 @@ func TestTheOverlayIsServedWhileTheStoreIsReadOnly(t *testing.T) {
 	servedBy(t, mustOpen(t, w.path, w.options)).want(t, "the next start", w.now())
 }
 
+// The commit has the overlay. A disk that is reset forgets it after the store has read it.
+func TestTheOverlayOutlastsAFailedCommitThatTheDiskShowsOnlyForAWhile(t *testing.T) {
+	disk, w := watchDisk(t), newWorkloadWithoutLog(t, 6)
+	must(t, w.Close())
+	var firstPages []byte
+	o, opens := w.options, 0
+	o.openFile = func(path string, flag int, mode os.FileMode) (*os.File, error) {
+		if opens++; opens == 2 {
+			return nil, unix.EROFS
+		}
+		f, err := os.OpenFile(path, flag, mode)
+		if err == nil && opens == 3 {
+			_, err = f.WriteAt(firstPages, 0)
+		}
+		return f, err
+	}
+	w.Store = mustOpen(t, w.path, o)
+	w.beginLog()
+	w.do(w.add("answered", 100, "ann"))
+	firstPages = w.crash()[:2*pageBytes]
+	syncs := 0
+	err := disk.during(w.add("doubtful", 30_000, "ann"), func(isSync bool) unix.Errno {
+		if isSync {
+			if syncs++; syncs == 2 {
+				return unix.EIO
+			}
+		}
+		return 0
+	})
+	if !errors.Is(err, storage.ErrReopening) {
+		t.Fatalf("got %v, want %v", err, storage.ErrReopening)
+	}
+	for errors.Is(w.CheckWriting(t.Context()), storage.ErrReopening) {
+	}
+	servedBy(t, w.Store).want(t, "the repair", w.now())
+	must(t, w.Close())
+	w.servedFrom(t, "Close", w.path).want(t, "Close", w.now())
+}
+
 // newScatteredOverlay returns a store on a small disk, whose overlay changes as many full leaves as it may, and whose
 // file has no more free pages than the store insists on. want has the number of messages of each mailbox.
 func newScatteredOverlay(t *testing.T, disk string) (s *Store, want map[string]int) {

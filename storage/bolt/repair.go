@@ -269,9 +269,6 @@ func (s *Store) checkUnchanged(tx *layered.Tx) error {
 	if failed := s.writer.failed; failed != nil && tx.ID() < failed.id {
 		failed.missing = true
 	}
-	if tx.ID() != s.writer.committed { // the commit has the overlay
-		s.durable.SetOverlay(nil)
-	}
 	shares, err := loadShares(tx)
 	if err != nil { // the rest of the mail is worth more than exact shares
 		s.opts.Log.Error("some of the mail is damaged", "cause", err)

@@ -80,6 +80,7 @@ func (s *Store) useLocked(db *bbolt.DB) error {
 		return err
 	}
 	s.db = db
+	s.durable.Resume(s.writer.committed)
 	return s.mapFirstPages()
 }
 

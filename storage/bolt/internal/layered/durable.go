@@ -40,6 +40,14 @@ func (d *Durable) Overlay() *Overlay { return d.overlay.Load() }
 // SetOverlay replaces the changes since the last commit.
 func (d *Durable) SetOverlay(o *Overlay) { d.overlay.Store(o) }
 
+// Resume drops the overlay unless it follows the commit on which the writer goes on. A failed commit has its changes, but
+// the disk may still forget that commit while the file is only read.
+func (d *Durable) Resume(commit int) {
+	if o := d.Overlay(); o != nil && o.commit != commit {
+		d.SetOverlay(nil)
+	}
+}
+
 // View calls fn in a transaction that only reads.
 func (d *Durable) View(db *bbolt.DB, fn func(*Tx) error) error {
 	return guard.Do(func() error {
