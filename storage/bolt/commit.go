@@ -93,8 +93,7 @@ func (w *writer) commitTogether(tasks []*task, noSpace func([]*task)) {
 			noSpace(tasks)
 			return
 		default:
-			w.markFailed(tasks, results)
-			w.fail(tasks, w.setBroken(err))
+			w.failWrite(tasks, results, err)
 			return
 		}
 	}
@@ -162,6 +161,12 @@ func (w *writer) failNoSpace(tasks []*task) {
 	for _, t := range tasks {
 		t.answer(w.noSpaceError(t))
 	}
+}
+
+// failWrite answers the tasks of a record or a commit that may be on the disk or not, and stops all writing.
+func (w *writer) failWrite(tasks []*task, results []error, cause error) {
+	w.markFailed(tasks, results)
+	w.fail(tasks, w.setBroken(cause))
 }
 
 // fail answers all tasks with the same error.

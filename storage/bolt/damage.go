@@ -106,8 +106,12 @@ func (w *writer) commitDespiteDamage(tasks []*task) {
 		return
 	}
 	for _, t := range tasks {
+		if broken := w.broken.Load(); broken != nil {
+			t.answer(broken.err)
+			continue
+		}
 		results := make([]error, 1)
-		_, err := w.tryDespiteDamage(t, results)
+		failed, err := w.tryDespiteDamage(t, results)
 		switch {
 		case err == nil:
 			t.answer(results[0])
@@ -116,8 +120,10 @@ func (w *writer) commitDespiteDamage(tasks []*task) {
 			t.answer(err)
 		case isNoSpace(err):
 			t.answer(w.noSpaceError(t))
+		case failed >= 0:
+			t.answer(err)
 		default:
-			w.commitTogether([]*task{t}, w.failNoSpace)
+			w.failWrite([]*task{t}, results, err)
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 )
 
 // failCall makes a change, whose write or sync with this number fails. It returns for each call whether that is a sync.
@@ -186,6 +187,36 @@ func TestTheOverlayOutlastsAFailedCommitThatTheDiskShowsOnlyForAWhile(t *testing
 	servedBy(t, w.Store).want(t, "the repair", w.now())
 	must(t, w.Close())
 	w.servedFrom(t, "Close", w.path).want(t, "Close", w.now())
+}
+
+// The task meets a damaged page once, as in a batch with another task that needs that page.
+func TestAFailedSyncAfterADamagedPageStopsTheWriting(t *testing.T) {
+	for failing := 1; failing <= 2; failing++ {
+		t.Run(fmt.Sprint("sync ", failing), func(t *testing.T) {
+			disk, w := watchDisk(t), newWorkloadWithoutLog(t, 6)
+			d, err := w.newDeposit([]storage.Envelope{{Recipients: []string{"ann"}, Body: labelled("doubtful", 100)}})
+			must(t, err)
+			runs, syncs := 0, 0
+			deposit := d.task(func(t *txn) error {
+				if runs++; runs == 1 {
+					return guard.ErrPage
+				}
+				return t.deposit(d)
+			})
+			err = disk.during(func() error { return w.writer.do(t.Context(), deposit) }, func(isSync bool) unix.Errno {
+				if isSync {
+					if syncs++; syncs == failing {
+						return unix.EIO
+					}
+				}
+				return 0
+			})
+			if !errors.Is(err, storage.ErrReopening) {
+				t.Errorf("got %v, want %v", err, storage.ErrReopening)
+			}
+			w.wantOutcome(err)
+		})
+	}
 }
 
 // newScatteredOverlay returns a store on a small disk, whose overlay changes as many full leaves as it may, and whose
