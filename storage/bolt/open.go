@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math/bits"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -13,6 +14,7 @@ import (
 
 	"go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
+	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
@@ -41,8 +43,18 @@ func boltOptions() *bbolt.Options {
 // liveOptions returns the options for the file of an open store.
 func liveOptions() *bbolt.Options {
 	o := boltOptions()
-	o.InitialMmapSize = layered.MapBytes
+	o.InitialMmapSize = initialMapBytes()
 	return o
+}
+
+// initialMapBytes returns how much of a live file bbolt maps at least. Readers wait for commits while the file is just
+// beyond its mapping (see layered.Durable), so that is much, unless address space is short.
+func initialMapBytes() int {
+	var limit unix.Rlimit
+	if bits.UintSize == 32 || unix.Getrlimit(unix.RLIMIT_AS, &limit) != nil || limit.Cur != unix.RLIM_INFINITY {
+		return 64 << 20
+	}
+	return 1 << 30
 }
 
 // openFunc has the signature of os.OpenFile.

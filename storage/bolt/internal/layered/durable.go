@@ -1,7 +1,6 @@
 package layered
 
 import (
-	"math/bits"
 	"reflect"
 	"sync/atomic"
 
@@ -30,9 +29,6 @@ type syncing struct {
 	overlay *Overlay
 	users   atomic.Int32 // of before, including the writer
 }
-
-// MapBytes is how much of a live file bbolt should map from the start, so that it rarely maps it anew.
-const MapBytes = 64 << 20 << (bits.UintSize / 64 * 4)
 
 // Overlay returns the changes since the last commit, or nil.
 func (d *Durable) Overlay() *Overlay { return d.overlay.Load() }

@@ -13,7 +13,7 @@ import (
 
 // The file grows with each commit. Without a large mapping, bbolt maps it anew several times.
 func TestReadersSeeEachCommitThatHasEndedAndNeverGoBack(t *testing.T) {
-	for name, mapBytes := range map[string]int{"readers share a transaction": MapBytes, "readers wait": 0} {
+	for name, mapBytes := range map[string]int{"readers share a transaction": 64 << 20, "readers wait": 0} {
 		t.Run(name, func(t *testing.T) {
 			var f *os.File
 			db, err := bbolt.Open(filepath.Join(t.TempDir(), "db"), 0o600, &bbolt.Options{
