@@ -22,6 +22,7 @@ func (s *salvager) addRedo(found []redo.Place) {
 	if s.headDamaged {
 		secret = nil
 	}
+	found = s.withOwnLogs(found, s.head, secret)
 	newest, named := s.namedRedo(found, s.head, secret)
 	for _, p := range found {
 		// Anybody's bytes may look like a log. Without the secret, only the lack of a root justifies reading them.
@@ -44,6 +45,16 @@ func (s *salvager) addRedo(found []redo.Place) {
 	if s.lostChanges = newest.lost || s.value(s.head, lostKey) != nil; s.lostChanges {
 		s.lost("some of the last changes before a crash, so mail may be missing, or be back")
 	}
+}
+
+// withOwnLogs adds the logs of a head to those that were found, if imitations have ended that search early.
+func (s *salvager) withOwnLogs(found []redo.Place, head pages.Tree, secret []byte) []redo.Place {
+	if len(found) < redo.MaxFound {
+		return found
+	}
+	named, _ := decodeRedoHead(s.value(head, redoKey))
+	own, _ := redo.FindOwn(s.ctx, s.old, s.size, named.id, secret) // the copy meets the end of the context, too
+	return append(own, found...)
 }
 
 // namedRedo returns what the log that a head names has since the commit of the root.

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/overlay"
 	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
@@ -104,6 +105,35 @@ func TestSalvageIgnoresABodyThatImitatesALog(t *testing.T) {
 		got, lost := w.salvage(t, writeStore(t, raw))
 		if got["row x7"] != "" || !slices.Equal(got.bodiesOf("mail"), w.now().bodiesOf("mail")) || len(lost) > 0 != isDamaged {
 			t.Errorf("%s: got the row %q, %d of %d messages, and the losses %q", name, got["row x7"], got.count("mail"), w.now().count("mail"), lost)
+		}
+	}
+}
+
+func TestSalvageFindsTheLogBehindManyImitations(t *testing.T) {
+	skipSyncs(t)
+	w := newWorkloadWithoutLog(t, 6)
+	w.do(w.deposit(storage.Envelope{Body: append(labelled("removed", 0), bytes.Repeat([]byte{0xaa}, 700_000)...)}, "ann"))
+	w.beginLog()
+	w.do(w.remove("removed", "ann"), w.add("logged", 100, "bob"))
+	raw := w.crash()
+	for sector := range slices.Chunk(raw, 512) { // the sender of the removed body could have chosen these bytes
+		if bytes.Count(sector, []byte{0xaa}) == len(sector) {
+			_, imitation := redo.New([]byte("another secret"), redo.BlockBytes)
+			copy(sector, imitation)
+		}
+	}
+	found, err := redo.Find(t.Context(), bytes.NewReader(raw), int64(len(raw)))
+	if must(t, err); slices.Contains(found, w.redo.writer.Place) {
+		t.Fatalf("the log is among the first %d that the file seems to have", len(found))
+	}
+	for name, isDamaged := range map[string]bool{"a whole head": false, "damaged heads": true} {
+		raw := raw
+		if isDamaged {
+			raw = bytes.ReplaceAll(raw, w.names.Secret[:], make([]byte, len(w.names.Secret)))
+		}
+		got, lost := w.salvage(t, writeStore(t, raw))
+		if !slices.Equal(got.bodiesOf("mail"), w.now().bodiesOf("mail")) || len(lost) > 0 != isDamaged {
+			t.Errorf("%s: got %d of %d messages, and the losses %q", name, got.count("mail"), w.now().count("mail"), lost)
 		}
 	}
 }

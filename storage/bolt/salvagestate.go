@@ -88,7 +88,8 @@ func (s *salvager) newestRoot() (newest pages.Tree, later int, err error) {
 // root may lead to an old page, which looks whole: the head counts no notes, policies or rows.
 func (s *salvager) mayBeTorn(next pages.Tree) bool {
 	head := s.headOf(s.root)
-	log, _ := s.namedRedo(s.logs, head, s.value(head, secretKey))
+	secret := s.value(head, secretKey)
+	log, _ := s.namedRedo(s.withOwnLogs(s.logs, head, secret), head, secret)
 	if log.changes != nil && !log.followsRoot { // a record follows only a commit that has ended
 		return false
 	}

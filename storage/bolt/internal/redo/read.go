@@ -83,21 +83,35 @@ func join(own []sector, r record) (content []byte, whole bool) {
 	return content[:r.bytes], true
 }
 
-// maxFound limits the result of Find.
-const maxFound = 1024
+// MaxFound limits the result of Find.
+const MaxFound = 1024
 
 // Find searches a file for logs, and for what is left of earlier ones. Anybody's bytes may look like a log, until Read has
 // checked them.
-func Find(ctx context.Context, f io.ReaderAt, size int64) (found []Place, err error) {
+func Find(ctx context.Context, f io.ReaderAt, size int64) ([]Place, error) {
+	return find(ctx, f, size, func(ID, []byte) bool { return true })
+}
+
+// FindOwn is Find for the logs that no stranger can imitate: the one with an ID, and those with a secret, unless that is nil.
+func FindOwn(ctx context.Context, f io.ReaderAt, size int64, id ID, secret []byte) ([]Place, error) {
+	sum := newSummer(secret)
+	return find(ctx, f, size, func(log ID, sector []byte) bool {
+		isSealed := secret != nil && sum.isRight(sector)
+		isNamed := log == id && id != ID{}
+		return isSealed || isNamed
+	})
+}
+
+func find(ctx context.Context, f io.ReaderAt, size int64, counts func(log ID, sector []byte) bool) (found []Place, err error) {
 	block := make([]byte, BlockBytes)
-	for offset := int64(0); offset < size && len(found) < maxFound; offset += BlockBytes {
+	for offset := int64(0); offset < size && len(found) < MaxFound; offset += BlockBytes {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
 		for b := range slices.Chunk(readBlock(f, offset, block), sectorBytes) {
 			h, ok := parseHead(b)
 			p := Place{h.log, offset - int64(h.index/blockSectors)*BlockBytes, h.sectors * sectorBytes}
-			if ok && p.Offset >= 0 && !slices.Contains(found, p) {
+			if ok && p.Offset >= 0 && !slices.Contains(found, p) && counts(h.log, b) {
 				found = append(found, p)
 			}
 		}
