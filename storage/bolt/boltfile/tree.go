@@ -23,8 +23,6 @@ type Tree struct {
 	// CanHave, unless it is nil, reports whether a key can be in the bucket with this name. It finds the pages of
 	// other buckets.
 	CanHave func(name, key []byte) bool
-	// WillChange, unless it is nil, is called before a key is put or deleted.
-	WillChange func(name, key []byte)
 }
 
 // TreeOf returns a bucket at the top of the file.
@@ -72,7 +70,7 @@ func (t Tree) Has(key []byte) (value, bucket bool) {
 	return false, t.bucket.Bucket(key) != nil
 }
 
-// Bucket returns a bucket in t, without CanHave and WillChange. It may not exist.
+// Bucket returns a bucket in t, without CanHave. It may not exist.
 func (t Tree) Bucket(key []byte) Tree {
 	t.leafOf(key)
 	return Tree{bucket: t.bucket.Bucket(key), Name: key}
@@ -91,33 +89,26 @@ func (t Tree) ForEach(fn func(k, v []byte) error) error {
 
 // Put sets the value of a key.
 func (t Tree) Put(key, value []byte) error {
-	t.willChange(key)
+	t.CheckChange(key)
 	return t.bucket.Put(key, value)
 }
 
 // Delete removes a key.
 func (t Tree) Delete(key []byte) error {
-	t.willChange(key)
+	t.CheckChange(key)
 	return t.bucket.Delete(key)
 }
 
 // CreateBucket creates a bucket in t.
 func (t Tree) CreateBucket(key []byte) (*bbolt.Bucket, error) {
-	t.willChange(key)
+	t.CheckChange(key)
 	return t.bucket.CreateBucket(key)
 }
 
 // DeleteBucket frees all pages of a bucket, which the caller has read before.
 func (t Tree) DeleteBucket(key []byte) error {
-	t.willChange(key)
-	return t.bucket.DeleteBucket(key)
-}
-
-func (t Tree) willChange(key []byte) {
 	t.CheckChange(key)
-	if t.WillChange != nil {
-		t.WillChange(t.Name, key)
-	}
+	return t.bucket.DeleteBucket(key)
 }
 
 // CheckChange panics if a page is damaged that bbolt may need to put or delete a key.
