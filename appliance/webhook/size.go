@@ -44,18 +44,22 @@ func textSize(s string) int {
 
 func base64Size(bytes int) int { return len(base64Form) + base64.StdEncoding.EncodedLen(bytes) }
 
-// quotedSize returns the length of text inside the quotes of a JSON string. Most control
-// characters take six bytes.
-func quotedSize[Text string | []byte](text Text) (size int) {
+// quotedSize returns the length of text inside the quotes of a JSON string.
+func quotedSize[Text string | []byte](text Text) int {
+	size := len(text)
 	for i := range len(text) {
-		switch c := text[i]; {
-		case c == '"' || c == '\\' || '\b' <= c && c <= '\r' && c != '\v':
-			size += 2
-		case c < ' ':
-			size += 6
-		default:
-			size++
-		}
+		size += int(escapeBytes[text[i]])
 	}
 	return size
 }
+
+// escapeBytes is what JSON adds to each byte of a string.
+var escapeBytes = func() (added [256]uint8) {
+	for c := range byte(' ') {
+		added[c] = uint8(len(`\u0000`) - 1)
+	}
+	for _, c := range "\"\\\b\t\n\f\r" {
+		added[c] = 1
+	}
+	return added
+}()

@@ -11,6 +11,7 @@ import (
 // relays and handlers, and return a callback for the loop to run.
 type eventLoop struct {
 	done    chan func()
+	idle    chan func()   // goroutines that have worked wait here for more
 	ended   chan struct{} // closed when Run returns
 	working int           // how many goroutines work for the loop
 	pausing int           // how many timers started by pause are outstanding
@@ -26,15 +27,39 @@ const (
 	maxTick = tick + time.Second
 )
 
-func newEventLoop() eventLoop { return eventLoop{done: make(chan func()), ended: make(chan struct{})} }
+func newEventLoop() eventLoop {
+	return eventLoop{done: make(chan func()), idle: make(chan func()), ended: make(chan struct{})}
+}
 
 // work runs f in a goroutine, and then what f returns on the goroutine of Run.
 func (e *eventLoop) work(f func() (then func())) {
 	e.working++
-	go func() {
+	job := func() {
 		then := f()
 		e.done <- func() { e.working--; then() }
-	}()
+	}
+	select {
+	case e.idle <- job:
+	default:
+		go e.workWhileBusy(job)
+	}
+}
+
+// maxIdle is how long a goroutine waits for more work. A new one would have to grow its stack again.
+const maxIdle = time.Second
+
+func (e *eventLoop) workWhileBusy(job func()) {
+	for timer := time.NewTimer(maxIdle); ; {
+		job()
+		timer.Reset(maxIdle)
+		select {
+		case job = <-e.idle:
+		case <-timer.C:
+			return
+		case <-e.ended:
+			return
+		}
+	}
 }
 
 // pause is like after, but keeps a Run with Once from returning before f has run.

@@ -3,7 +3,6 @@ package hooks
 import (
 	"bufio"
 	"context"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"math"
@@ -14,6 +13,8 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/segmentio/asm/base64"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/footprint"
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"

@@ -3,14 +3,16 @@ package hooks
 import (
 	"bufio"
 	"context"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/segmentio/asm/base64"
 
 	"github.com/holdmail/holdmail/appliance/internal/relay/hookqueue"
 	"github.com/holdmail/holdmail/storage"
@@ -151,7 +153,11 @@ func (c *computer) writeBatch(ctx context.Context, w http.ResponseWriter, batch 
 
 // writeBase64 encodes b without a copy of all of it. out keeps the first error until Flush.
 func writeBase64(out *bufio.Writer, encoding *base64.Encoding, b []byte) {
-	encoder := base64.NewEncoder(encoding, out)
-	_, _ = encoder.Write(b)
-	_ = encoder.Close()
+	const pieceBytes = 3 << 10 // a multiple of three needs no padding
+	for piece := range slices.Chunk(b, pieceBytes) {
+		n := encoding.EncodedLen(len(piece))
+		text := slices.Grow(out.AvailableBuffer(), n)[:n]
+		encoding.Encode(text, piece)
+		_, _ = out.Write(text)
+	}
 }
