@@ -198,6 +198,7 @@ func (j *Journal) update(fn func(*bbolt.Tx) error) error {
 	if j.isReadOnly() {
 		return errReadOnly
 	}
+	j.used = 0
 	return j.judgeDamage(boltfile.Update(j.db, fn))
 }
 

@@ -68,6 +68,7 @@ type Journal struct {
 	log      usage
 	owed     map[uint64]bool // caches Entry.isOwed for the failed deliveries, by their numbers
 	recent   recent
+	used     int64 // how much of the file bbolt uses, in bytes; 0 if that has not been read since the last commit
 	reserved int64 // how much of the file is preallocated, in bytes
 }
 
@@ -142,11 +143,13 @@ func (j *Journal) Reserve() error {
 // reserve preallocates disk blocks so that the file can grow by bytes plus resultsReserveBytes. It returns an error only
 // for a full disk: some file systems cannot allocate, and a commit reports other faults. The caller holds the lock.
 func (j *Journal) reserve(bytes int64) error {
-	need := bytes + resultsReserveBytes
-	_ = j.view(func(tx *bbolt.Tx) error {
-		need += tx.Size()
-		return nil
-	})
+	if j.used == 0 {
+		_ = j.view(func(tx *bbolt.Tx) error {
+			j.used = tx.Size()
+			return nil
+		})
+	}
+	need := j.used + bytes + resultsReserveBytes
 	if need <= j.reserved {
 		return nil
 	}
