@@ -108,6 +108,9 @@ func (t Target) Summary(age func(time.Time) string) string {
 		text += ", the oldest for " + age(*t.Since)
 	}
 	text += fmt.Sprintf("; %d failed", t.Failed)
+	if t.Failed > 0 {
+		text += " since the last week without a failure"
+	}
 	if t.LastFailure != nil {
 		text += fmt.Sprintf("; last failure %s ago: %s", age(*t.LastFailure), t.Reason)
 	}

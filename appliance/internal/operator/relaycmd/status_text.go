@@ -125,7 +125,7 @@ func (t *table) store(s status.Store, now time.Time) {
 		t.row("new store", "since %s; the one before was lost", s.Lost.Local().Format("2006-01-02 15:04"))
 	}
 	if s.Damaged > 0 {
-		t.row("DAMAGED", "%d messages or parts of the file cannot be read; holdmail check finds all, and holdmail salvage copies the rest", s.Damaged)
+		t.row("DAMAGED", "%d messages or parts of the file were found unreadable since the start; holdmail check finds all, and holdmail salvage copies the rest", s.Damaged)
 	}
 	if s.Problem == "" || s.Messages > 0 { // otherwise the mail may not have been counted
 		t.row("mailboxes", "%d", s.Mailboxes)

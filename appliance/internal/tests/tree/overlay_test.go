@@ -32,7 +32,7 @@ var (
 	// beginsTransaction matches the functions that may begin a transaction of bbolt.
 	beginsTransaction = regexp.MustCompile(`\.(Begin|View|Update|Batch)$|^updateHead$`)
 	// beginsNoBypass matches the functions among them that do something else, or take the overlay.
-	beginsNoBypass = regexp.MustCompile(`\.(Watch|deliveries)\.Begin$|^crc32\.Update$|^layered\.(Begin|View)$`)
+	beginsNoBypass = regexp.MustCompile(`\.(Watch|deliveries)\.Begin$|\.durable\.View$|^crc32\.Update$|^layered\.(Begin|View)$`)
 )
 
 // Such a transaction would miss the changes in the redo log, or commit without them.
