@@ -23,13 +23,13 @@ const (
 	// written twice.
 	smallBatchBytes, smallTaskBytes = 16 << 10, 4 << 10
 
-	// The load of an overlay counts each page that its commit replaces, and half of the new pages, of which more are
+	// The load of an overlay counts each page that its commit replaces, and a third of the new pages, of which more are
 	// neighbours on the disk. Senders wait for that commit, so the load is at most batchLoad, and taskLoad more for each
 	// task of the batch. That is a few times the load of a commit of the batch alone.
-	batchLoad, taskLoad = 21, 3
+	batchLoad, taskLoad = 24, 3
 
 	// usualRedoBytes is the length of the log. A sender may have to wait until that much is written.
-	usualRedoBytes = 384 << 10
+	usualRedoBytes = 512 << 10
 
 	// redoPause is the least time from the end of a log to the next.
 	redoPause = time.Minute
@@ -91,7 +91,7 @@ func (w *writer) tryRecord(tx *layered.Tx, tasks int) (logged bool, err error) {
 // hasRoomForCommit reports whether a later commit of the overlay will be short, and will find its pages even if the disk
 // is full by then. Such a commit leaves the free space for removals alone.
 func (w *writer) hasRoomForCommit(tx *layered.Tx, tasks int) bool {
-	if replaced, added := tx.Load(); replaced+added/2 > batchLoad+tasks*taskLoad {
+	if replaced, added := tx.Load(); replaced+added/3 > batchLoad+tasks*taskLoad {
 		return false
 	}
 	return w.space.CheckDisk(0) == nil && w.space.Grow(tx.MaxPages()*pageBytes+readyBytes) == nil

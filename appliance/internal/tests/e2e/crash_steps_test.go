@@ -59,8 +59,11 @@ func TestCrashAtEachStepOfACommit(t *testing.T) {
 func TestFileCannotBeMapped(t *testing.T) {
 	t.Parallel()
 	c := newDiskRelay(t, t.TempDir())
+	c.relay.stop(t)
+	c.relay.Run = append([]string{"prlimit", "--as=1099511627776"}, c.relay.Run...) // with any limit, it maps only 64 MiB at first
+	c.relay.start(t)
 	repair := c.relay.inject(t, "mmap:error=ENOMEM")
-	err := c.depositUntilError(t, committedSize)
+	err := c.depositUntilError(t, 512<<10)
 	repair()
 	c.mustBeUnavailable(t, err)
 	c.relay.await(t, http.StatusOK) // it may try to open its file again only after 20 seconds

@@ -5,6 +5,7 @@ package e2e
 import (
 	"fmt"
 	"net/http"
+	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -12,10 +13,19 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/tests/e2e/internal/faultdisk"
 )
 
+// untimedCard returns a card whose counts do not depend on the speed of the machine. By default, ext4 commits its journal
+// every five seconds.
+func untimedCard(t *testing.T) *faultdisk.Card {
+	t.Helper()
+	card := faultdisk.NewCard(t)
+	mustRun(t, exec.Command("mount", "-o", "remount,commit=3600", card.Dir))
+	return card
+}
+
 // depositsOnACard returns the flushes and the bytes that a card gets for each of n deposits of one sender.
 func depositsOnACard(t *testing.T, size, n int) (flushes, bytes float64) {
 	t.Helper()
-	card, r, mail := faultdisk.NewCard(t), newRelay(t, wide("HOLDMAIL_DISK_FLOOR=0")...), newMailing(t, size, 16)
+	card, r, mail := untimedCard(t), newRelay(t, wide("HOLDMAIL_DISK_FLOOR=0")...), newMailing(t, size, 16)
 	r.Dir = filepath.Join(card.Dir, "data")
 	r.start(t)
 	sender := r.connections(t, 1)
@@ -52,10 +62,9 @@ func TestALargeBodyIsWrittenOnce(t *testing.T) {
 }
 
 // Release 12 took 23 flushes and 307,200 bytes for the first step, 8 and 360,448 for the last, and nothing for the others.
-// Each limit leaves room for the journal of ext4, which is committed every five seconds.
 func TestAnIdleRelayWritesNoRedoLog(t *testing.T) {
 	t.Parallel()
-	card, h := faultdisk.NewCard(t), newHomeComputer(t, "HOLDMAIL_DISK_FLOOR=0")
+	card, h := untimedCard(t), newHomeComputer(t, "HOLDMAIL_DISK_FLOOR=0")
 	h.relay.Dir = filepath.Join(card.Dir, "data")
 	h.addHook(t, "sms")
 	wantAtMost := func(step string, flushes, bytes int64, do func()) {
@@ -76,7 +85,7 @@ func TestAnIdleRelayWritesNoRedoLog(t *testing.T) {
 	poll() // registers the hook, which is a change
 	wantAtMost("polls", 2, 32<<10, poll)
 	h.relay.stop(t)
-	wantAtMost("a later start, and polls", 2, 32<<10, func() {
+	wantAtMost("a later start, and polls", 6, 100_000, func() { // it marks traffic.json as that of a running relay
 		h.relay.start(t)
 		poll()
 	})
