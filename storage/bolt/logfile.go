@@ -70,7 +70,11 @@ func readRedo(db *bbolt.DB, f io.ReaderAt) (o *layered.Overlay, err error) {
 	var lost bool
 	err = layered.View(db, nil, func(tx *layered.Tx) error {
 		head := tx.Bucket(headBucket)
-		if !head.Exists() || string(head.Get(schemaKey)) != strconv.Itoa(redoVersion) && head.Get(redoKey) == nil {
+		if !head.Exists() {
+			return nil
+		}
+		hasLog := string(head.Get(schemaKey)) == strconv.Itoa(redoVersion) || head.Get(redoKey) != nil
+		if !hasLog {
 			return nil
 		}
 		if err := checkHead(tx); err != nil { // it has the secret, and names the log

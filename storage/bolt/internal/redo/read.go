@@ -34,7 +34,8 @@ func Read(f io.ReaderAt, p Place, secret []byte, commit uint64) Contents {
 		if whole {
 			c.Records = append(c.Records, content)
 		}
-		c.Lost = c.Lost || !whole && !torn
+		isDamaged := !whole && !torn
+		c.Lost = c.Lost || isDamaged
 	}
 	if !torn && end < len(log) { // only a whole sector shows that the next block has no record
 		c.Lost = c.Lost || !slices.ContainsFunc(log[end:][:blockSectors], func(s sector) bool { return s.whole })
