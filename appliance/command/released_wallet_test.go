@@ -250,7 +250,7 @@ func TestReleasedLetterOfAnOnionIdentityGoesOnlyThroughTor(t *testing.T) {
 	})
 }
 
-// The conversation has own copies, and messages from a former DID from before and after the contact was changed.
+// The conversation has the owner's copies, and messages from a former DID from before and after the contact was changed.
 func TestReleasedConversationHasBothSides(t *testing.T) {
 	forReleasesWith(t, "copies.tar.gz", func(t *testing.T, h releasedHome) {
 		h.unpack(t, "copies.tar.gz")

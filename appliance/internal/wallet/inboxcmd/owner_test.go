@@ -201,7 +201,7 @@ func (o *owner) conversation(q conversationQuery) (c conversation) {
 	return c
 }
 
-// turns is like list for a conversation. An own message has its state, and ? stands for one that is left out.
+// turns is like list for a conversation. Each of the owner's messages has its state, and ? stands for one that is left out.
 func (o *owner) turns(with did.ID, count int) string {
 	c := o.conversation(conversationQuery{With: with, Count: count})
 	var turns []string

@@ -108,8 +108,8 @@ func (m *Mailbox) collector(ctx context.Context) (collector, error) {
 	return c, nil
 }
 
-// Paths returns the files and folders that change with the entries and the contacts, and those that change with the own side
-// of a conversation.
+// Paths returns the files and folders that change with the entries and the contacts, and those that change with the owner's
+// side of a conversation.
 func (m *Mailbox) Paths() (received, own []string) {
 	file, _ := m.c.flags.ContactsFile() // ReloadContacts warns of the error
 	return append(m.c.inbox.Folders(), contacts.BookFiles(file)...), sent.In(string(m.c.inbox)).Folders()
