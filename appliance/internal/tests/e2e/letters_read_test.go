@@ -14,14 +14,14 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 )
 
-func TestTheFirstMessageOfTheREADME(t *testing.T) {
+func TestTheFirstMessagesOfTheREADME(t *testing.T) {
 	t.Parallel()
 	readme, err := os.ReadFile("../../../../README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, section, _ := strings.Cut(string(readme), "\n## Send a message\n")
-	section, _, _ = strings.Cut(section, "\n## ")
+	section, _, _ = strings.Cut(section, "\n## Let anybody write to you\n")
 	var commands, printed []string
 	for _, line := range regexp.MustCompile(`(?m)^    (\$ )?(.*)`).FindAllStringSubmatch(section, -1) {
 		if line[1] != "" {
@@ -30,16 +30,17 @@ func TestTheFirstMessageOfTheREADME(t *testing.T) {
 			printed = append(printed, regexp.QuoteMeta(line[2]))
 		}
 	}
-	if len(commands) != 4 {
-		t.Fatalf("the commands are %q, want four", commands)
+	if len(commands) != 8 {
+		t.Fatalf("the commands are %q, want four for a text, and four for a folder and a pipe", commands)
 	}
 	r, ann := startRelay(t), newPenPal(t)
 	if err := os.Symlink(tested, filepath.Join(ann.home, "holdmail")); err != nil {
 		t.Fatal(err)
 	}
 	shell := exec.Command("sh", "-ec", strings.ReplaceAll(strings.Join(commands, "\n"), ":4236", r.URL[strings.LastIndex(r.URL, ":"):]))
-	shell.Env = append(ann.command().Env, "PATH="+ann.home+":"+os.Getenv("PATH"))
-	want := strings.ReplaceAll(strings.Join(printed, "\n"), `\.\.\.`, `\S+`)
+	shell.Dir, shell.Env = "../../../..", append(ann.command().Env, "PATH="+ann.home+":"+os.Getenv("PATH"))
+	// Three dots stand for whole lines, or for a part of a word. An empty line ends each message.
+	want := strings.NewReplacer("\n"+`\.\.\.`+"\n", `\n(?:.*\n)+`, `\.\.\.`, `\S+`, "Hello, me", `Hello, me\n`).Replace(strings.Join(printed, "\n"))
 	want = regexp.MustCompile(`Date: .*`).ReplaceAllString(want, `Date: [-\d]{10} [:\d]{8} \S+`)
 	if stdout, stderr, code := outcomeOf(t, shell); code != 0 || !regexp.MustCompile(`^`+want+`\n\n$`).MatchString(stdout) {
 		t.Errorf("exit code %d and\n%s%s\nwant\n%s", code, stdout, stderr, want)
