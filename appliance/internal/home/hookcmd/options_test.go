@@ -25,7 +25,7 @@ func examples(t *testing.T) map[string]string {
 func TestTheTableTheFlagsAndTheDocsHaveTheSameOptions(t *testing.T) {
 	_, list, _ := strings.Cut(new(pull.Hook).Unset("").Error(), "one of ")
 	want := slices.DeleteFunc(slices.Sorted(strings.SplitSeq(list, ", ")), func(name string) bool { return name == "relay" })
-	page, err := os.ReadFile("../../../../docs/webhooks-home.md")
+	page, err := os.ReadFile("../../../../docs/webhooks-hooks.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -84,10 +84,10 @@ func TestThePagesNameTheSendersThatTheyAreAbout(t *testing.T) {
 			page, from, to string
 			want           bool
 		}{
-			{"webhooks-home.md", "| `--verify` | secret |", "### Replace a secret", true},
-			{"webhooks-home.md", "### What a signature does not prove", "sign neither an id nor a time", !timed},
-			{"webhooks-home.md", "A filter is not a security check.", "do not sign the header with the type", s.typeHeader != "" && len(s.typeFields) == 0},
-			{"webhooks-home.md", "an equal id or signature of", "The log shows it", true},
+			{"webhooks-signatures.md", "| `--verify` | secret |", "### Replace a secret", true},
+			{"webhooks-signatures.md", "### What a signature does not prove", "sign neither an id nor a time", !timed},
+			{"webhooks-hooks.md", "A filter is not a security check.", "do not sign the header with the type", s.typeHeader != "" && len(s.typeFields) == 0},
+			{"webhooks-program.md", "an equal id or signature of", "The log shows it", true},
 			{"webhooks.md", "The deadline is nine seconds", "A hook's own deadline", s.Deadline > 0},
 		} {
 			words := strings.FieldsFunc(passage(t, list.page, list.from, list.to), func(r rune) bool { return strings.ContainsRune(" ,.`*", r) })
@@ -99,7 +99,7 @@ func TestThePagesNameTheSendersThatTheyAreAbout(t *testing.T) {
 }
 
 func TestTheListsAndTheDocsFollowTheTable(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/webhooks-home.md")
+	page, err := os.ReadFile("../../../../docs/webhooks-hooks.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -118,6 +118,6 @@ func TestTheListsAndTheDocsFollowTheTable(t *testing.T) {
 		}
 	}
 	if !strings.Contains(strings.ReplaceAll(string(page), "\r", ""), table+"\n") {
-		t.Errorf("docs/webhooks-home.md lacks this table:\n%s", table)
+		t.Errorf("docs/webhooks-hooks.md lacks this table:\n%s", table)
 	}
 }

@@ -23,7 +23,7 @@ import (
 
 const month = 30 * 24 * time.Hour
 
-// TestTheTableOfWrongClocks is the table of docs/security.md. Each job begins while the clock is right, goes on while it is
+// TestTheTableOfWrongClocks checks "Wrong clocks" in docs/security.md. Each job begins while the clock is right, goes on while it is
 // wrong, and ends after its correction.
 func TestTheTableOfWrongClocks(t *testing.T) {
 	t.Parallel()
