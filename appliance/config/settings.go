@@ -81,7 +81,7 @@ func groups(c *Config) []group {
 			{"ARCHON_DIDCOMM_MESSAGE_TTL_MS", "message-ttl-ms", "604800000", plain, lifetime(&c.MessageTTL, time.Millisecond),
 				"how long the relay keeps a message; a number without a unit is milliseconds"},
 		}},
-		{"Certificates", "You need these settings only for certificate files of your own, or for another issuer than Let's Encrypt. ACME is the protocol by which the relay orders certificates.", "https.md", []setting{
+		{"Certificates", "These are only for your own certificate files, or for an ACME server other than Let's Encrypt.", "https.md", []setting{
 			{"HOLDMAIL_TLS_CERT", "tls-cert", "", anyPath, pemFile(&c.HTTPS.CertFile),
 				"file with the certificate for HTTPS and its chain; the relay notices when the file changes"},
 			{"HOLDMAIL_TLS_KEY", "tls-key", "", anyPath, pemFile(&c.HTTPS.KeyFile),
@@ -95,7 +95,7 @@ func groups(c *Config) []group {
 			{"HOLDMAIL_ACME_HTTP_PORT", "acme-http-port", "", plain, number(&c.HTTPS.ChallengePort, 1, math.MaxUint16),
 				"additional port at which the ACME server can check the domain by plain HTTP"},
 		}},
-		{"Proxies", "These settings say how a reverse proxy reaches the relay, and how it passes on the addresses of clients.", "proxy.md", []setting{
+		{"Proxies", "These say how a reverse proxy reaches the relay.", "proxy.md", []setting{
 			{"HOLDMAIL_FORWARDING_HEADER", "forwarding-header", string(source.ForwardedFor), plain, headerName(&c.ForwardingHeader),
 				"header in which trusted proxies pass the client's address"},
 			{"HOLDMAIL_PROXY_PROTOCOL", "proxy-protocol", "off", plain, onOff(&c.ProxyProtocol),
@@ -109,7 +109,7 @@ func groups(c *Config) []group {
 			{"HOLDMAIL_BASE_PATH", "base-path", "/didcomm", plain, basePath(&c.BasePath),
 				"path below which the relay answers, in addition to /"},
 		}},
-		{"Tor", "The command holdmail tor --write sets what most relays need. Clients that come through Tor have rate limits of their own, so a flood through Tor does not affect other clients. A circuit is one client's connection through Tor.", "tor.md", []setting{
+		{"Tor", "The command holdmail tor --write sets what most relays need. Tor has its own rate limits, so a flood there affects no other client. A circuit is one client's connection through Tor.", "tor.md", []setting{
 			{"HOLDMAIL_ONION_NAME", "onion-name", "", plain, onionName(&c.OnionName),
 				"the relay's onion address, which it gives to wallets if it has no public URL"},
 			{"HOLDMAIL_HIDE_IP", "hide-ip", "on", plain, offOn(&c.ShowIP),
@@ -129,7 +129,7 @@ func groups(c *Config) []group {
 			{"HOLDMAIL_ONION_DEPOSIT_GLOBAL_BYTES", "onion-deposit-global-bytes", "32mb", plain, size(&c.Onion.DepositGlobal, 1, maxBytes),
 				"maximum size of all deposits through Tor per rate limit window"},
 		}},
-		{"DID resolution", "To check that a client owns a DID, the relay must look up (resolve) the DID's public keys. These settings decide which kinds of DID it can look up. The defaults cover the DIDs that holdmail creates.", "resolving.md", []setting{
+		{"DID resolution", "The relay looks up (resolves) a DID's keys to check a client's proof. The defaults cover holdmail's own DIDs.", "resolving.md", []setting{
 			{"HOLDMAIL_RESOLVERS", "resolvers", "key,jwk,peer,gatekeeper", plain, someOf(&c.Resolvers, ResolverKey, ResolverJWK, ResolverPeer, ResolverWeb, ResolverGatekeeper),
 				"ways to look up a DID; the relay uses the first that supports the kind of DID, and gatekeeper supports every kind"},
 			{"ARCHON_GATEKEEPER_URL", "gatekeeper", "", plain, webURL(&c.Gatekeeper),
@@ -139,11 +139,11 @@ func groups(c *Config) []group {
 			{"HOLDMAIL_WEB_PRIVATE", "web-private", "off", plain, onOff(&c.WebPrivate),
 				"whether a did:web may lead to a private address; off keeps clients from probing your network"},
 		}},
-		{"Archon wallets", "You need this setting only for the wallets of the Archon project, which expect their server (the node) and their mailbox at one URL.", "archon.md", []setting{
+		{"Archon wallets", "Archon's wallets expect their server (the node) and their mailbox at one URL.", "archon.md", []setting{
 			{"HOLDMAIL_NODE_URL", "node-url", "", plain, webURL(&c.NodeURL),
 				"URL of the Archon node to which the relay passes the calls that are not about mail"},
 		}},
-		{"Delivery to other relays", "The relay sends mail on to other relays if a wallet or a delivery policy asks for that. These settings let it reach onion addresses, and relays in your own network.", "deliver.md", []setting{
+		{"Delivery to other relays", "The relay sends mail on to other relays if a wallet or a delivery policy asks for that.", "deliver.md", []setting{
 			{"ARCHON_DIDCOMM_TOR_PROXY", "tor-proxy", "", plain, torProxy(&c.TorProxy),
 				"address of Tor's SOCKS5 port, for onion services, and for all outside calls of a relay that hides its IP address"},
 			{"HOLDMAIL_DELIVER_PRIVATE", "deliver-private", "off", plain, privateNetworks(&c.DeliverPrivate),
@@ -153,7 +153,7 @@ func groups(c *Config) []group {
 			{"HOLDMAIL_ROUTE_TIMEOUT", "route-timeout", "30m", plain, duration(&c.RouteTimeout, time.Second, century),
 				"how long a delivery policy waits for an unreachable relay that has no standby, before it continues without that relay"},
 		}},
-		{"Owners", "By default, the relay keeps mail for anybody. With a list of owners, it keeps mail only for you and your friends.", "owners.md", []setting{
+		{"Owners", "With a list of owners, the relay keeps mail only for them.", "owners.md", []setting{
 			{"HOLDMAIL_MAILBOXES", "mailboxes", "open", absolutePath, mailboxes(&c.Mailboxes),
 				"the DIDs for which the relay keeps mail, or a file that lists them; open means everybody, and the relay notices when the file changes"},
 			{"HOLDMAIL_OWNER_TTL", "owner-ttl", "", plain, lifetime(&c.OwnerTTL, time.Second),
@@ -161,19 +161,19 @@ func groups(c *Config) []group {
 			{"HOLDMAIL_FORM", "form", "on", plain, offOn(&c.NoForm),
 				"whether the invitation link of an owner on the list opens a form, in which anybody with a browser can write to that owner"},
 		}},
-		{"Notifications", "The relay can call a URL, such as a topic of ntfy, when mail arrives for an owner. These settings limit those calls.", "notify.md", []setting{
+		{"Notifications", "The relay can call a URL, such as a topic of ntfy, when mail arrives for an owner.", "notify.md", []setting{
 			{"HOLDMAIL_NOTIFY_INTERVAL", "notify-interval", "60s", plain, duration(&c.NotifyInterval, time.Second, 24*time.Hour),
 				"minimum time between notifications for a mailbox, so that mail cannot flood a phone"},
 			{"HOLDMAIL_MAX_NOTIFY_URLS", "max-notify-urls", "1000", plain, number(&c.MaxNotifyURLs, 0, 10_000),
 				"how many URLs clients may set for notifications, so that they cannot fill the memory"},
 		}},
-		{"Alerts", "The relay can tell you about its problems, and let a monitoring service know that it is alive. Keep both URLs secret.", "alerts.md", []setting{
+		{"Alerts", "Keep both URLs secret.", "alerts.md", []setting{
 			{"HOLDMAIL_ALERT_URL", "alert-url", "", secret, secretURL(&c.AlertURL),
 				"URL to which the relay posts its problems, such as a topic of ntfy"},
 			{"HOLDMAIL_HEARTBEAT_URL", "heartbeat-url", "", secret, secretURL(&c.HeartbeatURL),
 				"URL that the relay calls every five minutes while it can store mail"},
 		}},
-		{"Storage", "These settings say where mail is kept, and how much of it. The limits keep one owner's mail, or many tiny messages, from filling the store or the disk. Senders in one network can fill only a part of a mailbox, and a part of the store.", "limits.md", []setting{
+		{"Storage", "The limits keep one owner's mail, or many tiny messages, from filling the disk.", "limits.md", []setting{
 			{"ARCHON_DIDCOMM_DB", "db", "bolt", plain, oneOf(&c.Engine, "bolt", "memory", "redis"),
 				"where mail is kept: bolt is a file, redis is a Redis server, and memory loses all mail when the relay stops"},
 			{"ARCHON_REDIS_URL", "redis-url", "redis://localhost:6379", absolutePath | password, redisURL(&c.RedisURL),
@@ -243,7 +243,7 @@ func groups(c *Config) []group {
 			{"HOLDMAIL_HOOK_RATE", "hook-rate", "1200", plain, number(&c.Webhook.Rate, 1, maxRequests),
 				"maximum number of deliveries per minute to all hooks; that many may also arrive at once"},
 		}},
-		{"OpenPayload", "OpenPayload is another system for encrypted messages. You need these settings only if you use its client tools.", "openpayload.md", []setting{
+		{"OpenPayload", "These are only for OpenPayload, another system for encrypted messages.", "openpayload.md", []setting{
 			{"HOLDMAIL_OPENPAYLOAD", "openpayload", "off", plain, onOff(&c.OpenPayload.On),
 				"whether the relay serves OpenPayload"},
 			{"HOLDMAIL_OPENPAYLOAD_LIVE", "openpayload-live", "off", plain, oneOf(&c.OpenPayload.Live, "off", "token", "open"),
@@ -265,7 +265,7 @@ func groups(c *Config) []group {
 			{"HOLDMAIL_OPENPAYLOAD_DNS", "openpayload-dns", "", plain, dnsServer(&c.OpenPayload.DNS),
 				"DNS server for the TXT records of personas; the default is the system's resolver"},
 		}},
-		{"Status", "These settings say who can see how the relay is doing, and where.", "status.md", []setting{
+		{"Status", "These say who can see how the relay is doing, and where.", "status.md", []setting{
 			{"HOLDMAIL_CONTROL", "control", autoListen, absolutePath, controlSocket(&c.ControlSocket),
 				"Unix socket through which commands such as holdmail status reach the relay; auto is control.sock in $RUNTIME_DIRECTORY, else in the data folder"},
 			{"HOLDMAIL_CONTROL_GROUP", "control-group", "", plain, groupName(&c.ControlGroup),
