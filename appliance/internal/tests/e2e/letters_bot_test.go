@@ -25,8 +25,8 @@ import (
 // startBot starts the bot of the docs in a person's home, and returns a function that kills it with all its children.
 func startBot(t *testing.T, p *penPal) (kill func()) {
 	t.Helper()
-	page, err := os.ReadFile("../../../../docs/messages.md")
-	found := regexp.MustCompile(`(?s)\n### A bot\n.*?\n((?:    [^\n]*\n)+)`).FindSubmatch(page)
+	page, err := os.ReadFile("../../../../docs/scripts.md")
+	found := regexp.MustCompile(`(?s)\n## A bot\n.*?\n((?:    [^\n]*\n)+)`).FindSubmatch(page)
 	if found == nil {
 		t.Fatalf("the docs have no bot: %v", err)
 	}

@@ -181,7 +181,7 @@ func (m *months) write(w *writer, interrupt bool) {
 	}
 }
 
-// move follows the recipe in docs/messages.md, or only replaces the identity.
+// move follows the recipe in docs/identity.md, or only replaces the identity.
 func (m *months) move(w *writer) {
 	for _, at := range m.towns {
 		if doorState(at.door.state.Load()) != doorOpen {
