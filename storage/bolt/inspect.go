@@ -33,15 +33,7 @@ func Inspect(ctx context.Context, path string) error {
 // viewClosed calls fn in a read transaction of a store that no process has open, with the changes in its redo log. Like inspect, it refuses a file whose
 // first pages are damaged, but it reads only a few pages.
 func viewClosed(path string, wait time.Duration, fn func(*layered.Tx) error) error {
-	size, err := fileSize(path)
-	if err != nil {
-		return err
-	}
-	o := boltOptions()
-	o.ReadOnly, o.Timeout = true, wait
-	var f *os.File
-	o.OpenFile = openInto(&f, nil)
-	db, err := openLocked(path, o)
+	db, f, size, err := openToInspect(path, wait)
 	if err != nil {
 		return err
 	}
@@ -65,20 +57,11 @@ func viewClosed(path string, wait time.Duration, fn func(*layered.Tx) error) err
 // A damaged file is refused and left unchanged. bbolt's older meta page could often still
 // be used, but it is the store before the last acknowledged commit.
 func inspect(ctx context.Context, path string, log *slog.Logger) error {
-	size, err := fileSize(path)
-	if err != nil {
-		return err
-	}
-	db, err := openReadOnly(path) // locks the file
+	db, f, size, err := openToInspect(path, lockTimeout)
 	if err != nil {
 		return err
 	}
 	defer db.Close()
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
 	return inspectPages(ctx, pages.Open(&progressReader{file: f, size: size, log: log}, size), size)
 }
 
@@ -143,6 +126,24 @@ func closedBy(closed []byte) uint64 {
 
 func closedInOrder(tx *layered.Tx) bool {
 	return closedBy(tx.Bucket(headBucket).Get(closedKey)) == uint64(tx.ID())
+}
+
+// openToInspect is like openReadOnly, and also returns the file of db and its size. The size is that under the lock, because
+// the file may grow while the caller waits.
+func openToInspect(path string, wait time.Duration) (db *bbolt.DB, f *os.File, size int64, err error) {
+	if _, err := fileSize(path); err != nil { // bbolt would write to an empty file, and wait at a pipe
+		return nil, nil, 0, err
+	}
+	o := boltOptions()
+	o.ReadOnly, o.Timeout, o.OpenFile = true, wait, openInto(&f, nil)
+	if db, err = openLocked(path, o); err != nil {
+		return nil, nil, 0, err
+	}
+	st, err := f.Stat()
+	if err != nil {
+		return nil, nil, 0, errors.Join(err, db.Close())
+	}
+	return db, f, st.Size(), nil
 }
 
 // openReadOnly opens a file that other processes may read, but not open as a store.

@@ -198,6 +198,18 @@ func TestOpenReturnsErrInUse(t *testing.T) {
 	}
 }
 
+func TestAFileThatGrowsDuringTheWaitForItsLockIsWhole(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "holdmail.db")
+	s := mustOpen(t, path, smallOptions())
+	viewed := make(chan error, 1)
+	go func() { viewed <- viewClosed(path, time.Minute, checkHead) }()
+	for range 4 {
+		s.mustAdd(t, make([]byte, 2<<20), "ann")
+	}
+	must(t, s.Close())
+	must(t, <-viewed)
+}
+
 func TestConcurrentCreate(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "holdmail.db")
 	if err := os.WriteFile(path+".new-left", []byte("left by a power cut"), 0o600); err != nil {

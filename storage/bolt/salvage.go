@@ -47,8 +47,7 @@ func salvage(ctx context.Context, from, to string, o Options, lost func(string))
 	if _, err := os.Lstat(to); !errors.Is(err, fs.ErrNotExist) {
 		return done, errors.Join(err, fmt.Errorf("%s exists already: name a new file", to))
 	}
-	size, err := fileSize(from)
-	if err != nil {
+	if _, err := fileSize(from); err != nil {
 		return done, judge(ctx, from, boltfile.Store, err)
 	}
 	old, err := openToCopy(from)
@@ -56,8 +55,12 @@ func salvage(ctx context.Context, from, to string, o Options, lost func(string))
 		return done, judge(ctx, from, boltfile.Copy, err)
 	}
 	defer old.Close()
-	s := newSalvager(ctx, old, size, o, lost)
-	if s.logs, err = redo.Find(ctx, s.old, size); err != nil {
+	st, err := old.Stat() // under the lock
+	if err != nil {
+		return done, judge(ctx, from, boltfile.Copy, err)
+	}
+	s := newSalvager(ctx, old, st.Size(), o, lost)
+	if s.logs, err = redo.Find(ctx, s.old, st.Size()); err != nil {
 		return done, err
 	}
 	if err := s.findRoot(); err != nil {
