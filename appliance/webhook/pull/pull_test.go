@@ -537,7 +537,8 @@ func TestPullGoesOnAfterARestartOfTheRelay(t *testing.T) {
 	eventually(t, "three calls fail", func() bool { return inspect(h.relay, func() bool { return h.relay.failed >= 3 }) })
 	h.relay.add(h.seal("d1", h.now, post("x"))) // not earlier, or the last poll before the restart returns it
 	h.relay.set(func() { h.relay.down = false })
-	eventually(t, "the delivery is acknowledged", func() bool { return len(h.relay.ackedIDs()) == 1 })
+	h.awaitAcks(1) // once it is in the journal
+	h.awaitRuns(1)
 	h.expect("d1", "d1")
 	// After a 503 for the hooks, pull polls once before it tries again.
 	eventually(t, "the hooks are registered again, because a relay forgets deadlines when it restarts", func() bool {

@@ -68,8 +68,11 @@ func TestEachAnonymousUploadUsesOneCircuitOfItsOwn(t *testing.T) {
 		var posts atomic.Int32
 		var two sync.WaitGroup
 		two.Add(2)
-		u.answerWith(func(request) answer {
-			if n := posts.Add(1); n == 12 || n == 13 { // these need two connections
+		u.answerWith(func(q request) answer {
+			if q.kind != 'p' {
+				return answer{}
+			}
+			if n := posts.Add(1); n == 2 || n == 3 { // the first confirmation allows two posts, which then need two connections
 				two.Done()
 				two.Wait()
 			}
