@@ -105,6 +105,15 @@ func TestFreeListFollowsTheSizeOfTheFile(t *testing.T) {
 	}
 }
 
+func TestTheMappingReachesBeyondTheFileAsFarAsTheLimitAllows(t *testing.T) {
+	const limit = 1 << 30
+	for size, want := range map[int64]int64{40 << 20: 72 << 20, limit - 1<<20: limit, limit + 1<<20: limit + 1<<20} {
+		if got := mapBytesFor(size, limit); got != want {
+			t.Errorf("mapBytesFor(%d) = %d, want %d", size, got, want)
+		}
+	}
+}
+
 func TestCallersDoNotNoticeTheChangeOfTheFreeList(t *testing.T) {
 	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
 	var changed atomic.Bool
@@ -228,15 +237,15 @@ func TestFreeListChangesAfterARepairAndInMemory(t *testing.T) {
 	}
 }
 
-func TestAFileStaysLockedIfBboltCannotOpenItWithTheMap(t *testing.T) {
+func TestAFileStaysLockedIfBboltCannotOpenItAgain(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "holdmail.db")
 	must(t, os.WriteFile(path, bytes.Repeat([]byte{0xff}, 4*pageBytes), 0o600))
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	must(t, err)
 	defer f.Close()
 	must(t, filelock.Try(f, filelock.Exclusive))
-	if _, _, err := openWithMap(f, path); err == nil || errors.Is(err, errLockLost) {
-		t.Errorf("openWithMap: %v; want the error of bbolt alone", err)
+	if _, _, err := openAgain(f, path, liveOptions()); err == nil || errors.Is(err, errLockLost) {
+		t.Errorf("openAgain: %v; want the error of bbolt alone", err)
 	}
 	if _, err := openClosed(path); !errors.Is(err, ErrInUse) {
 		t.Errorf("opening the file afterwards: %v; want %v", err, ErrInUse)

@@ -313,3 +313,24 @@ func TestNoReaderSeesAChangeBeforeItsLastSyncHasEnded(t *testing.T) {
 		})
 	}
 }
+
+// A reader that waited for the writer would hang here.
+func TestReadersDoNotWaitWhileTheFileOutgrowsItsMapping(t *testing.T) {
+	disk, o := watchDisk(t), smallOptions()
+	o.Caps.RecipientBytes, o.Caps.TotalBytes = 1<<30, 1<<30
+	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
+	s.mustAdd(t, []byte("hello"), "ann")
+	must(t, s.betweenCommits(t.Context(), func() error { return s.writer.refit(64 << 20) }))
+	deposit := func() error {
+		s.mustAdd(t, make([]byte, 3<<20), "bob")
+		return nil
+	}
+	for s.writer.space.Size() < 80<<20 {
+		must(t, disk.during(deposit, func(isSync bool) unix.Errno {
+			if isSync {
+				wantMail(t, s, "ann", []byte("hello"))
+			}
+			return 0
+		}))
+	}
+}

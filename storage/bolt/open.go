@@ -47,8 +47,8 @@ func liveOptions() *bbolt.Options {
 	return o
 }
 
-// initialMapBytes returns how much of a live file bbolt maps at least. Readers wait for commits while the file is just
-// beyond its mapping (see layered.Durable), so that is much, unless address space is short.
+// initialMapBytes returns how much of a live file bbolt maps at least. It is much, which spares most files a refit,
+// unless address space is short.
 func initialMapBytes() int {
 	var limit unix.Rlimit
 	if bits.UintSize == 32 || unix.Getrlimit(unix.RLIMIT_AS, &limit) != nil || limit.Cur != unix.RLIM_INFINITY {

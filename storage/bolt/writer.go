@@ -95,11 +95,11 @@ type writer struct {
 	stuck      atomic.Bool // a damaged page keeps the overlay from being committed
 
 	// Number of the last successful commit, or 0 if the file may be another one. Used by the leader only.
-	committed int
-	failed    *failedCommit // the commit that has failed, until the repair ends; used by the leader and then by the repair
-	synced    time.Time     // when the last successful commit or record since Open ended; used by the leader only
-	freeList  pages.Head    // the head of the list of free pages; zero if the file has none
-	arraySize int64         // the file's size in bytes when adaptFreeList last failed
+	committed  int
+	failed     *failedCommit // the commit that has failed, until the repair ends; used by the leader and then by the repair
+	synced     time.Time     // when the last successful commit or record since Open ended; used by the leader only
+	freeList   pages.Head    // the head of the list of free pages; zero if the file has none
+	misfitSize int64         // the file's size in bytes when refit last failed
 
 	broken   atomic.Pointer[failure] // nil while the store can write
 	gone     atomic.Bool             // the last deposit or Probe has not found the file at its path
@@ -237,7 +237,7 @@ func (w *writer) lead(t *task) {
 	}
 	w.commit(w.gather(t).tasks)
 	w.createRedo()
-	w.adaptFreeList()
+	w.refitIfGrown()
 }
 
 // next takes the first task that waits. If there is none, it gives up the lead and returns nil.

@@ -92,7 +92,7 @@ func (d *Durable) Commit(tx *Tx) (err error) {
 	d.Release()
 	db := tx.bolt.DB()
 	s := &syncing{id: tx.ID(), ended: make(chan struct{}), overlay: d.Overlay()}
-	if db.MaxSize > 0 && int64(db.MaxSize) < mappedBytes(db) {
+	if db.MaxSize > 0 && int64(db.MaxSize) < MappedBytes(db) {
 		if s.before, err = db.Begin(false); err != nil {
 			return err
 		}
@@ -123,8 +123,8 @@ func (d *Durable) Release() {
 	}
 }
 
-// mappedBytes returns how much of its file bbolt has mapped, or 0 if that is unknown. Only the writer changes it.
-func mappedBytes(db *bbolt.DB) int64 {
+// MappedBytes returns how much of its file bbolt has mapped, or 0 if that is unknown. Only the writer changes it.
+func MappedBytes(db *bbolt.DB) int64 {
 	if size := reflect.ValueOf(db).Elem().FieldByName("datasz"); size.CanInt() {
 		return size.Int()
 	}

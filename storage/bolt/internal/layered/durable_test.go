@@ -26,7 +26,7 @@ func TestReadersSeeEachCommitThatHasEndedAndNeverGoBack(t *testing.T) {
 			must(t, err)
 			defer db.Close()
 			db.AllocSize = 0
-			if got := mappedBytes(db); got == 0 || got < int64(mapBytes) {
+			if got := MappedBytes(db); got == 0 || got < int64(mapBytes) {
 				t.Fatalf("bbolt has mapped %d bytes, want at least %d", got, max(mapBytes, 1))
 			}
 			var d Durable
