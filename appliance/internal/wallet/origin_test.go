@@ -38,7 +38,7 @@ func TestHowRulesBringMailToARelay(t *testing.T) {
 		"after a failure":          {plan(policy.Failure, step("1", policy.Store, 1, here), step("2", policy.Store, 1, there)), Origin{Forwarded: true}},
 		"after a success":          {plan(policy.Success, step("1", policy.Store, 1, here), step("2", policy.Store, 1, there)), Origin{Copied: true}},
 		"an archive":               {plan(policy.Always, step("1", policy.Store, 1, here), step("2", policy.Archive, 1, there)), Origin{}},
-		"the own relay by its DID": {plan("", step("1", policy.Store, 2, at("a.example"), there)), Origin{Copied: true}},
+		"one's own relay by its DID": {plan("", step("1", policy.Store, 2, at("a.example"), there)), Origin{Copied: true}},
 	} {
 		var got, own Origin
 		got.Add(tt.rules, "https://a.example", "https://b.example")

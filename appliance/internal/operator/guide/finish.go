@@ -129,7 +129,7 @@ func (d *dialogue) showReading(s state) {
 	}
 	d.say("New mail waits for %s, and is deleted if nobody has fetched it by then.", timeSpan(lifetime))
 	if s.inContainer { // a browser cannot reach its loopback
-		d.say("To read it in a browser, bring your identity to your own computer, and run holdmail inbox there: see docs/messages.md#a-second-computer.")
+		d.say("To read it in a browser, bring your identity to your own computer, and run holdmail inbox there: see docs/identity.md#a-second-computer.")
 		return
 	}
 	d.say("To read it in a browser, run: %s", d.machine.Line(command{args: []string{"inbox"}, asUser: true}))

@@ -42,7 +42,7 @@ func (a mailboxAllow) planName(ids []string) (n *naming, err error) {
 		return nil, err
 	}
 	if n.links, err = server.ShortLinks(loaded.Config, n.owner, n.name); err != nil {
-		return nil, fmt.Errorf("the link would have no form, because %w: see docs/messages.md#the-form", err)
+		return nil, fmt.Errorf("the link would have no form, because %w: see docs/form.md#invitation-links", err)
 	}
 	return n, nil
 }

@@ -164,7 +164,7 @@ func explainLink(id did.ID) {
 		err = errors.New("a browser cannot encrypt for your first relay")
 	}
 	if err != nil {
-		cli.Tell("this link is only for wallets, and has no form, because %v: see docs/messages.md#the-form", err)
+		cli.Tell("this link is only for wallets, and has no form, because %v: see docs/form.md#invitation-links", err)
 	}
 	for _, endpoint := range withForm {
 		if endpoint != endpoints[0] {

@@ -92,7 +92,7 @@ func adviceFor(old wallet.OldIdentity, present []string, responders map[string]t
 			others = append(others, relay)
 		case transport.NoRelay:
 			lines = append(lines, fmt.Sprintf("no relay answers at the old address %s; if that was this relay, get its mail with: %s", relay, readAt(present[0])),
-				"if it is another relay, read will not notice its mail: run that command later without --relay, and see docs/messages.md#move-to-another-relay")
+				"if it is another relay, read will not notice its mail: run that command later without --relay, and see docs/identity.md#move-to-another-relay")
 		}
 	}
 	if len(others) == 0 {

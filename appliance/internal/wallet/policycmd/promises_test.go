@@ -70,11 +70,11 @@ func TestWhichRulesSeemToProvideForAFullMailbox(t *testing.T) {
 		want  bool
 	}{
 		{"a standby", planOf("", standby), true},
-		{"the own relay by its name", planOf("", storeStep("s", 1, policy.Priority, targetAt("own.example"), friend)), true},
+		{"one's own relay by its name", planOf("", storeStep("s", 1, policy.Priority, targetAt("own.example"), friend)), true},
 		{"by weight", planOf("", storeStep("s", 1, policy.Weighted, friend, here)), true},
 		{"a Failure step", planOf("own Failure other", own, other), true},
 		{"after the archive", planOf("a Always s", archiveStep("a"), standby), true},
-		{"the own relay is the standby", planOf("", storeStep("s", 1, policy.Priority, friend, here)), false},
+		{"one's own relay is the standby", planOf("", storeStep("s", 1, policy.Priority, friend, here)), false},
 		{"after the deposit", planOf("other Failure s", other, standby), false},
 		{"an Always step", planOf("own Always other", own, other), true},
 		{"a Success step", planOf("own Success other", own, other), false},
