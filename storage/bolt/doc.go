@@ -20,7 +20,7 @@
 //
 // # The other files
 //
-//   - Opening a file: open.go, inspect.go, upgrade.go, freelist.go.
+//   - Opening a file: open.go, inspect.go, upgrade.go, freelist.go, refit.go.
 //   - Transactions: transaction.go, linger.go; after a failed one, probe.go and repair.go.
 //   - The format: head.go, record.go, body.go, logfile.go.
 //   - Mail: list.go, expire.go, notes.go.
