@@ -21,6 +21,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"runtime"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
@@ -198,8 +199,11 @@ func (p *Pull) longestWait() time.Duration {
 // launch starts all work that can be done now. After ctx has ended, it only acknowledges.
 func (p *Pull) launch(ctx context.Context) {
 	works := ctx.Err() == nil && p.canSaveResults()
-	if works {
+	if running := p.handling.deliveries; works {
 		p.startHandlers(ctx)
+		if running == 0 && p.handling.deliveries > 0 {
+			runtime.Gosched() // the handler goes first, and does not wait until another processor wakes up
+		}
 	}
 	p.endRound()
 	p.sendAcknowledgements(ctx)
