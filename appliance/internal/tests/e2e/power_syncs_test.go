@@ -3,6 +3,8 @@
 package e2e
 
 import (
+	"errors"
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -22,19 +24,58 @@ func TestPowerCutsFindAMissingSync(t *testing.T) {
 			t.Parallel()
 			p := newPoweredRelay(t, buildWithoutSync(t, n))
 			p.live(t, 8<<20)
-			rnd := rand.New(rand.NewPCG(1, uint64(n)))
-			c := faultdisk.NewCutter(p.disk)
-			const cuts = 100
-			for i, at := range c.Moments(rnd, cuts, 0, c.End()) {
-				content := c.Cut(at, rnd)
-				if failures := try(t, func(t testing.TB) { p.checkAfter(t, at, content) }); len(failures) > 0 {
-					t.Logf("found by power cut %d: %.300s", i+1, failures[0])
-					return
-				}
-			}
-			t.Errorf("%d power cuts have not found the missing sync", cuts)
+			p.mustFailAfterACut(t, uint64(n))
 		})
 	}
+}
+
+// TestPowerCutsFindAMissingSyncOfTheLog does the same for the redo log and TestPowerCutsWithSmallChanges.
+func TestPowerCutsFindAMissingSyncOfTheLog(t *testing.T) {
+	t.Parallel()
+	p := newPoweredRelay(t, buildWithoutLogSync(t))
+	p.liveOnSmallChanges(t, 2)
+	p.mustFailAfterACut(t, 0)
+}
+
+func (p *poweredRelay) mustFailAfterACut(t *testing.T, seed uint64) {
+	t.Helper()
+	rnd := rand.New(rand.NewPCG(1, seed))
+	c := faultdisk.NewCutter(p.disk)
+	const cuts = 100
+	for i, at := range c.Moments(rnd, cuts, 0, c.End()) {
+		content := c.Cut(at, rnd)
+		if failures := try(t, func(t testing.TB) { p.checkAfter(t, at, content) }); len(failures) > 0 {
+			t.Logf("found by power cut %d: %.300s", i+1, failures[0])
+			return
+		}
+	}
+	t.Errorf("%d power cuts have not found the missing sync", cuts)
+}
+
+// buildWithoutLogSync builds a relay that does not sync the records of its redo log, and returns the path of the binary.
+func buildWithoutLogSync(t testing.TB) string {
+	t.Helper()
+	const sync = "unix.Fdatasync(int(s.dbFile.Fd()))"
+	source := filepath.Join(filepath.Dir(goOutput(t, "env", "GOMOD")), "storage", "bolt", "logwriter.go")
+	text, err := os.ReadFile(source)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if n := strings.Count(string(text), sync); n != 1 {
+		t.Fatalf("%s has %d syncs, want 1", source, n)
+	}
+	folder := t.TempDir()
+	changed, overlay, program := filepath.Join(folder, "logwriter.go"), filepath.Join(folder, "overlay.json"), filepath.Join(folder, "holdmail")
+	if err := errors.Join(
+		os.WriteFile(changed, []byte(strings.Replace(string(text), sync, "unix.Fstat(int(s.dbFile.Fd()), new(unix.Stat_t))", 1)), 0o600),
+		os.WriteFile(overlay, fmt.Appendf(nil, `{"Replace": {%q: %q}}`, source, changed), 0o600),
+	); err != nil {
+		t.Fatal(err)
+	}
+	if err := build(program, "CGO_ENABLED=0", "GOFLAGS=-overlay="+overlay+" "+os.Getenv("GOFLAGS")); err != nil {
+		t.Fatal(err)
+	}
+	return program
 }
 
 // buildWithoutSync builds a relay whose commits lack the n-th sync, and returns the path of the binary.
