@@ -64,8 +64,8 @@ func useLargeStore(t *testing.T) {
 	const left = 185 // the largest copy that is mapped
 	s.mustRemove(t, "ann", ids[left:])
 	s.mustAdd(t, []byte("new"), "bob")
-	if s.mustStream() {
-		t.Fatalf("a copy of %d MiB is streamed", left)
+	if _, err := s.isMostlyFree(t.Context()); err != nil || s.mustStream() { // as KeepCompact asks
+		t.Fatalf("a copy of %d MiB is streamed: %v", left, err)
 	}
 	done, err = s.Compact(t.Context())
 	must(t, err)

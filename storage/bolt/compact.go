@@ -55,7 +55,14 @@ func (s *Store) compact(ctx context.Context) (done Compacted, err error) {
 	// The numbers of commits begin anew in the new file, so neither the log nor the overlay may outlast the old one.
 	s.writer.compacting.Store(true)
 	defer s.writer.compacting.Store(false)
-	if err := s.betweenCommits(ctx, s.writer.leaveRedo); err != nil {
+	err = s.betweenCommits(ctx, func() error {
+		if err := s.writer.leaveRedo(); err != nil {
+			return err
+		}
+		s.writer.countFreedPages() // the copy needs no room for them
+		return nil
+	})
+	if err != nil {
 		return done, err
 	}
 	old, path, err := s.openReplaceable()

@@ -3,6 +3,7 @@
 package bolt
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"os"
@@ -83,6 +84,23 @@ func TestCompactLeavesTheDiskToMail(t *testing.T) {
 		t.Errorf("Compact = %v, want %v", err, storage.ErrDiskFull)
 	}
 	s.mustAdd(t, []byte("mail"), "ann")
+}
+
+func TestCompactNeedsNoRoomForMailThatWasJustRemoved(t *testing.T) {
+	o := smallOptions()
+	o.Caps.TotalBytes, o.Caps.RecipientBytes = 1<<30, 1<<30
+	o.redoBytes = -1 // so that the removal is the last commit
+	s := mustOpen(t, filepath.Join(mountDisk(t, 160<<20), "holdmail.db"), o)
+	var ids []string
+	for i := range 36 {
+		ids = append(ids, s.mustAdd(t, bytes.Repeat([]byte{byte(i)}, 2<<20), "ann")...)
+	}
+	s.mustAdd(t, []byte("mail"), "ann")
+	s.mustRemove(t, "ann", ids)
+	if done, err := s.Compact(t.Context()); err != nil || done.After > done.Before/4 {
+		t.Errorf("Compact = %+v, %v; want a small file", done, err)
+	}
+	wantMail(t, s, "ann", []byte("mail"))
 }
 
 // withoutChmod calls do on a thread on which fchmod fails, as it does on some network shares.
