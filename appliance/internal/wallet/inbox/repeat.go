@@ -30,22 +30,53 @@ func (in Inbox) SortOutRepeats(opens func(Entry) bool, partsOf func(Entry) []str
 		return err
 	}
 	var claimed claimedIDs
-	for _, e := range repeats {
-		if original, ok := originals[originalOf(e)]; ok && (original.IsEmptied() || opens(original)) {
+	for _, r := range namedFirst(repeats) {
+		e := r.Entry
+		if original, ok := originals[r.original]; ok && (original.IsEmptied() || opens(original)) {
 			parts := partSet{}
 			for _, id := range partsOf(e) {
 				parts[id] = Entry{}
 			}
 			claimed.add(in, parts) // after a failure, they expire as loose parts
 			err = durable.Remove(e.Path)
+			e = Entry{}
 		} else {
-			err = durable.Rename(e.Path, in.path(newFolder, e.ID))
+			e.Path = in.path(newFolder, e.ID)
+			err = durable.Rename(r.Path, e.Path)
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // another process may have sorted it
 			return err
 		}
+		originals[r.ID] = e
 	}
 	return in.syncNames()
+}
+
+// repeat is an entry with the id of the envelope that it names.
+type repeat struct {
+	Entry
+	original string
+}
+
+// namedFirst returns the repeats, each after any other that it names.
+func namedFirst(entries []Entry) (ordered []repeat) {
+	left := make(map[string]Entry, len(entries))
+	for _, e := range entries {
+		left[e.ID] = e
+	}
+	var add func(id string)
+	add = func(id string) {
+		if e, ok := left[id]; ok {
+			delete(left, id)
+			original := originalOf(e)
+			add(original)
+			ordered = append(ordered, repeat{e, original})
+		}
+	}
+	for _, e := range entries {
+		add(e.ID)
+	}
+	return ordered
 }
 
 // HasRepeats reports whether SortOutRepeats has work.

@@ -64,6 +64,22 @@ func TestARepeatIsDroppedIfItsOriginalComesBeforeItIsShown(t *testing.T) {
 	r.wantNames(t, "parts/*", 0)
 }
 
+// A sender makes a third envelope if its whole one is refused, and another relay does not announce raw parts.
+func TestARepeatOfARepeatIsDropped(t *testing.T) {
+	for hasWhole, want := range map[bool]string{false: "#1 " + scan, true: "#1"} {
+		r := newReader(t)
+		whole := r.text("look")
+		second := r.repeatOf(whole)
+		r.save(append(r.repeatOf(second[len(second)-1]), second...)...)
+		if hasWhole {
+			r.save(whole)
+		}
+		r.wantFiles(t, "", want)
+		r.wantNames(t, "parts/*", 0)
+		r.wantNames(t, "repeats/*", 0)
+	}
+}
+
 func TestARepeatSuppressesNoOtherMessage(t *testing.T) {
 	r := newReader(t)
 	whole := r.text("another text")

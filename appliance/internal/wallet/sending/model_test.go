@@ -177,17 +177,22 @@ func copyFolder(t *testing.T, from, to string) {
 
 // check looks at what a command has done. isSent means that it has said "sent".
 func (h *history) check(isSent bool) {
-	for i, f := range h.relays {
-		_, arrivals := f.take()
-		for _, m := range arrivals {
-			if !m.is(h.draft) {
-				h.rt.Fatalf("relay %d has got a letter without all its parts", i)
-			}
-			if h.letter != nil && *h.letter != m.digest && *h.letter != m.repeats {
-				h.rt.Fatal("the message has arrived with other bytes, so it is shown twice")
-			}
-			h.letter = &m.digest
+	var arrivals []arrival
+	for _, f := range h.relays {
+		_, taken := f.take()
+		arrivals = append(arrivals, taken...)
+	}
+	for _, m := range arrivals {
+		if !m.is(h.draft) {
+			h.rt.Fatal("a relay has got a letter without all its parts")
 		}
+		if slices.ContainsFunc(arrivals, func(other arrival) bool { return other.repeats == m.digest }) {
+			continue // a reader fetches from all relays, and then keeps one of the two
+		}
+		if h.letter != nil && *h.letter != m.digest && *h.letter != m.repeats {
+			h.rt.Fatal("the message has arrived with other bytes, so it is shown twice")
+		}
+		h.letter = &m.digest
 	}
 	e, isOpen := h.open()
 	if (isSent || e.State == outbox.Sent) && h.letter == nil {
