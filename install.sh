@@ -20,7 +20,7 @@ Installs or upgrades holdmail. If the machine has systemd, it also starts the re
 If you have first installed it without sudo, the run with sudo moves your mail and settings
 to the machine's service, unless that service already has mail or settings.
 
-In a checkout, the script builds the program, and downloads Go 1.26 if the machine has none.
+In a checkout, the script builds the program, and downloads Go 1.27 if the machine has none.
 With sudo, it skips the build if you have already installed the same source code.
 In an unpacked release, it uses the program there. Elsewhere it downloads a release.
 

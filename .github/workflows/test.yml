@@ -29,9 +29,12 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v7
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: "26"
       - run: ${{ matrix.command }}
 
   clients:
@@ -51,7 +54,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v7
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache: false
       - run: sh .ci/clients | xargs go test -trimpath

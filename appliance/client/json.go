@@ -2,12 +2,11 @@ package client
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
 	"math"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // maxValue is the size limit, in bytes, of a value that is not an envelope.

@@ -2,11 +2,10 @@ package webhook
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // maxPairs is more than the number of headers that a server accepts. Without a limit,

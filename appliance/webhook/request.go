@@ -13,12 +13,11 @@ package webhook
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/json/jsontext"
 	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Request is one request to a webhook.

@@ -1,4 +1,4 @@
-// A home side for the webhooks of a holdmail relay. It needs Node 20.10 or later, and no packages.
+// A home side for the webhooks of a holdmail relay. It needs Node.js 26 or later, and no packages.
 // ../clients/webhooks-protocol.md describes the calls and the format of a delivery.
 //
 //   holdmail pair                                  # makes the key file, and prints the code for the relay

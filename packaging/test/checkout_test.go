@@ -149,7 +149,7 @@ func TestTheCommandsOfTheREADMEWork(t *testing.T) {
 			b.runAs(t, "ann", tt.sudo+"sh -c '"+warmCache+"'")
 			out := b.typeIn(t, tt.sudo+install+"\n"+strings.Replace(later, "holdmail setup --home", tt.sudo+"holdmail setup --home", 1))
 			t.Log(out)
-			if said := strings.Contains(out, "there is no Go 1.26"); said == tt.newGo {
+			if said := strings.Contains(out, "there is no Go 1.27"); said == tt.newGo {
 				t.Errorf("the installer downloads Go: %t, want %t", said, !tt.newGo)
 			}
 			if n := strings.Count(out, "\nPASS\n"); n != 1 {

@@ -21,7 +21,7 @@ type guest struct {
 }
 
 const guestSetup = `docker import --change 'CMD ["caddy", "run", "--config", "/etc/caddy/Caddyfile"]' /mnt/stand-in.tar stand-in
-for name in golang:1.26 debian:stable-slim caddy:2 redis:7; do docker tag stand-in $name; done
+for name in golang:1.27 debian:stable-slim caddy:2 redis:7; do docker tag stand-in $name; done
 DOCKER_BUILDKIT=0 docker build --quiet --tag released /mnt/released
 git clone --quiet /mnt/clone /holdmail
 ip netns add far

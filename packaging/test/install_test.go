@@ -222,7 +222,7 @@ func TestAFailedDownloadOfGoNamesTheNextStep(t *testing.T) {
 		b.fails(t, install, "is damaged: its checksum is not the one in")
 	}
 	b.fails(t, "sha256sum "+archive+" >"+archive+".sha256; "+install, "cannot be unpacked.\nMake room")
-	b.fails(t, "rm /usr/bin/curl; "+install, "Run sudo apt install curl ca-certificates, or install Go 1.26 in /usr/local/go")
+	b.fails(t, "rm /usr/bin/curl; "+install, "Run sudo apt install curl ca-certificates, or install Go 1.27 in /usr/local/go")
 	b.fails(t, "chmod o+w /root/source; "+install, "run chmod -R o-w")
 	b.run(t, `test ! -e /usr/local/bin/holdmail; test -z "$(ls /root/.cache/holdmail)"`)
 }

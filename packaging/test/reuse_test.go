@@ -13,7 +13,7 @@ for folder in "${GOCACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/go-build}" "${GOMODCAC
 	mkdir -p "$folder"; touch "$folder/of-$(id -un)"
 done
 [ "$(id -u)" -ne 0 ] || touch /srv/called
-[ "$*" != "env GOVERSION" ] || echo go1.26.0
+[ "$*" != "env GOVERSION" ] || echo go1.27.0
 [ "$1" = build ] || exit 0
 while [ "$1" != -o ]; do flags=$1; shift; done
 printf '#!/bin/sh\necho "%s"\n' "$flags" >"$2"

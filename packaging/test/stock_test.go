@@ -49,7 +49,7 @@ func exchangeRealEnvelope(t *testing.T, b box) {
 			t.Fatal(err)
 		}
 		out := outside(t, `cd appliance/internal/tests/e2e; [ -d node_modules ] || npm ci --ignore-scripts >&2
-printf %s "$1" | node --experimental-global-webcrypto envelopes.mjs`, string(in))
+printf %s "$1" | node envelopes.mjs`, string(in))
 		if err := json.Unmarshal([]byte(out), &task); err != nil {
 			t.Fatal(err)
 		}

@@ -13,7 +13,7 @@ const smallClone = `mkdir -p "$1/clone/cmd/holdmail"
 cp -r --parents install.sh Makefile .gitignore systemd packaging/share packaging/copy-database packaging/.gitattributes \
 	packaging/version packaging/with-go packaging/fit-go "$1/clone"
 cd "$1/clone"
-echo 'module example.org/holdmail' >go.mod; go mod edit -go 1.26.0
+echo 'module example.org/holdmail' >go.mod; go mod edit -go 1.27.0
 echo 'package main; var version string; func main() { println(version) }' >cmd/holdmail/main.go
 export GIT_CONFIG_GLOBAL=/dev/null; git init -q; git config user.name ann; git config user.email ann@example.org
 commit() { echo >>file; git add .; GIT_COMMITTER_DATE="$1T00:00:00+09:00" git commit -qm change; }

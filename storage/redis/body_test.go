@@ -2,9 +2,8 @@ package redis
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"testing"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 func TestEscapesAreThoseOfTheLibrary(t *testing.T) {

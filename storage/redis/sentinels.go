@@ -2,14 +2,13 @@ package redis
 
 import (
 	"context"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
 	"os"
 	"slices"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/holdmail/holdmail/storage/durable"
 )

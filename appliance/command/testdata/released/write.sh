@@ -9,7 +9,7 @@
 # The parts from wallet on need release 4 or later. Those from paused on need release 5, from lost on release 6,
 # from copies on release 7, from fallback on release 8, from tries on release 9, from links on release 10, from
 # parts on release 11, and from uploads on release 12. The part nightly needs the recovery key of whole. The parts form and
-# parts need Node.js 20 or later.
+# parts need Node.js 26 or later.
 # All parts but home need the identity, the pairing and the hooks in FOLDER, which home writes. The script runs as the
 # user 1000 in namespaces of its own, without a network. It needs age, curl, ip, jq, openssl, python3, Redis and Tor.
 #

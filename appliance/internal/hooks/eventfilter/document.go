@@ -2,10 +2,9 @@ package eventfilter
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"net/url"
 	"strconv"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Document is the JSON of an event. It has no fields if the request has no valid JSON.

@@ -2,10 +2,9 @@ package eventfilter
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"slices"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 var errNoObject = errors.New("want a JSON object")

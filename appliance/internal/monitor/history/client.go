@@ -4,14 +4,12 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"iter"
 	"net/http"
-
-	jsonv2 "github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
-	jsonv1 "github.com/go-json-experiment/json/v1"
 
 	"github.com/holdmail/holdmail/appliance/internal/network/localserver"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
@@ -109,7 +107,7 @@ func (c Client) ask(ctx context.Context, path string, q question) iter.Seq2[line
 		}
 		defer answer.Close()
 		// These options accept what encoding/json does, without its pass that only checks the syntax.
-		for in := jsontext.NewDecoder(answer, jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false)); ; {
+		for in := jsontext.NewDecoder(answer, json.DefaultOptionsV1(), json.ReportErrorsWithLegacySemantics(false)); ; {
 			l, err := next(in)
 			if l.Done || !yield(l, err) || err != nil {
 				return

@@ -2,11 +2,10 @@ package api
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"io"
 	"net/http"
 	"strconv"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // errNotObject is the response to a body that is not a JSON object.

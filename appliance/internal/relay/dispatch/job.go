@@ -2,13 +2,12 @@ package dispatch
 
 import (
 	"cmp"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/storage"

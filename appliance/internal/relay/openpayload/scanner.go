@@ -2,8 +2,7 @@ package openpayload
 
 import (
 	"cmp"
-
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 
 	"io"
 	"unicode/utf8"

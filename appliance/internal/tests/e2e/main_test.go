@@ -80,8 +80,6 @@ func buildAndRun(m *testing.M) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	// Node 18, which Debian 12 has, lacks the global crypto, and tries only one address of localhost.
-	os.Setenv("NODE_OPTIONS", "--experimental-global-webcrypto --dns-result-order=ipv4first")
 	// Most of these tests wait more than they compute.
 	if err := flag.Set("test.parallel", "8"); err != nil {
 		fmt.Fprintln(os.Stderr, err)

@@ -23,7 +23,6 @@ func importers() map[string][]string {
 		"github.com/coreos/go-systemd/v22":          {"systemd"},
 		"github.com/decred/dcrd/dcrec/secp256k1/v4": {"appliance/did", "appliance/internal/relay/auth", "appliance/client/identity", "appliance/internal/wallet/didcrypt"},
 		"github.com/go-jose/go-jose/v4":             {"appliance/internal/wallet/didcrypt", "appliance/internal/wallet/wallettest"},
-		"github.com/go-json-experiment/json":        {"appliance/client", "appliance/internal/relay/mailbox", "appliance/internal/relay/api", "appliance/internal/relay/api/didcomm", "appliance/internal/relay/api/hooks", "appliance/internal/relay/dispatch", "appliance/internal/relay/mailbox/parts", "appliance/webhook", "appliance/webhook/pull", "appliance/internal/hooks/eventfilter", "appliance/policy", "appliance/internal/relay/openpayload", "appliance/internal/relay/openpayload/directory", "appliance/internal/relay/api/payloads", "storage/redis", "appliance/internal/wallet/didcrypt", "appliance/internal/home/pagecmd", "appliance/webhook/pull/journal", "appliance/internal/monitor/history"},
 		"github.com/gomodule/redigo":                {"storage/redis", "storage/redis/redistest"},
 		"github.com/google/uuid":                    {},
 		"github.com/hanwen/go-fuse/v2":              {"appliance/internal/tests/e2e/internal/faultdisk"},

@@ -5,11 +5,11 @@ import (
 	"cmp"
 	"crypto/ecdh"
 	"crypto/sha256"
+	"encoding/json/jsontext"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/segmentio/asm/base64"
 
 	"github.com/holdmail/holdmail/appliance/did"

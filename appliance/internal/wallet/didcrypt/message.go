@@ -1,9 +1,9 @@
 package didcrypt
 
 import (
+	"encoding/json/jsontext"
 	"time"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/google/uuid"
 
 	"github.com/holdmail/holdmail/appliance/did"

@@ -2,9 +2,8 @@ package didcrypt
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
 	"io"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/holdmail/holdmail/appliance/did"
 )

@@ -1,10 +1,9 @@
 package didcrypt
 
 import (
+	"encoding/json/jsontext"
 	"strconv"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // loose is a string on which no check depends. A number is read as its text and any other value as "", so

@@ -7,14 +7,12 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
-
-	jsonv2 "github.com/go-json-experiment/json"
-	jsonv1 "github.com/go-json-experiment/json/v1"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
@@ -371,7 +369,7 @@ func (j *Journal) unpack(number, record []byte) (e Entry, err error) {
 	}
 	var stored storedEntry
 	// These options accept what encoding/json does, without its pass that only checks the syntax.
-	if err := jsonv2.Unmarshal(text, &stored, jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false)); err != nil {
+	if err := jsonv2.Unmarshal(text, &stored, json.DefaultOptionsV1(), json.ReportErrorsWithLegacySemantics(false)); err != nil {
 		return e, fmt.Errorf("reading a record of the log: %w", err)
 	}
 	e = stored.Entry

@@ -1,12 +1,11 @@
 package didcomm
 
 import (
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/holdmail/holdmail/appliance/internal/network/posting"
 	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"

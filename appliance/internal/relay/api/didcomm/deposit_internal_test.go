@@ -3,9 +3,8 @@ package didcomm
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"testing"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 func FuzzCompact(f *testing.F) {

@@ -1,10 +1,9 @@
 package didcomm
 
 import (
+	"encoding/json/jsontext"
 	"net/http"
 	"strconv"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
 )

@@ -3,10 +3,9 @@ package didcomm
 import (
 	"bytes"
 	"context"
+	"encoding/json/jsontext"
 	"errors"
 	"net/http"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/network/posting"

@@ -2,10 +2,9 @@ package hooks
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
 	"net/http"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
 	"github.com/holdmail/holdmail/appliance/webhook"

@@ -2,11 +2,10 @@ package payloads
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"io"
 	"net/http"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
 	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload"

@@ -6,11 +6,10 @@ package parts
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"io"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // CopySpareBytes is the room that an extra copy of a part must leave to its sender. A file may never become whole, and

@@ -2,6 +2,7 @@ package directory
 
 import (
 	"context"
+	"encoding/json/jsontext"
 	"fmt"
 	"net"
 	"strings"
@@ -9,8 +10,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload"

@@ -1,12 +1,11 @@
 package directory
 
 import (
+	"encoding/json/jsontext"
 	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload"

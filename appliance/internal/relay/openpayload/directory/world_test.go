@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"crypto/rand"
 	"encoding/base64"
+	"encoding/json/jsontext"
 	"fmt"
 	"iter"
 	"log/slog"
@@ -12,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/mr-tron/base58"
 
 	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload"

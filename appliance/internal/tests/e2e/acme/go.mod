@@ -1,6 +1,6 @@
 module github.com/holdmail/holdmail/appliance/internal/tests/e2e/acme
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	github.com/letsencrypt/pebble/v2/cmd/pebble
