@@ -85,7 +85,7 @@ func TestBody(t *testing.T) {
 		{"gzip that is larger than the limit", "gzip", gzipped(t, noise), noise, 0},
 		{"gzip one byte over", "gzip", gzipped(t, over), "", 413},
 		{"gzip bomb", "gzip", gzipped(t, strings.Repeat("a", 1<<20)), "", 413},
-		{"gzip of many empty members", "gzip", strings.Repeat(gzipped(t, ""), 5_000), "", 413},
+		{"gzip of many empty members", "gzip", strings.Repeat(gzipped(t, ""), 2*limit/len(gzipped(t, ""))), "", 413},
 		{"gzip cut short", "gzip", gzipped(t, exact)[:50], "", 400},
 		{"gzip with a wrong checksum", "gzip", strings.Replace(gzipped(t, "abc"), gzipped(t, "abc")[20:], "xxxxxxxx", 1), "", 400},
 		{"gzip with trailing data", "gzip", gzipped(t, "abc") + "tail", "", 400},

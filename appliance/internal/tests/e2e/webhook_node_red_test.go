@@ -45,7 +45,7 @@ func newNodeRED(t testing.TB, flow string) *nodeRED {
 // installNodeRED runs once, whichever tests need it at the same time.
 var installNodeRED = sync.OnceValue(func() error { return npmInstallIn("node-red") })
 
-// The flow runs in Node-RED 4.
+// The flow runs in Node-RED 5.
 func TestRecipeForNodeRED(t *testing.T) {
 	t.Parallel()
 	r := readRecipe(t, "Node-RED")

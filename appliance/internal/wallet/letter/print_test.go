@@ -23,7 +23,7 @@ func printed(t *testing.T, l letter.Letter, columns int) string {
 }
 
 func TestNoPartOfAMessageCommandsTheTerminalOrForgesALine(t *testing.T) {
-	body, _ := json.Marshal(hostile)
+	body, _ := json.Marshal(strings.ToValidUTF8(hostile, ""))
 	files := []letter.Attachment{{Name: hostile, Links: []string{hostile}}, {Name: hostile, Error: hostile}, {Path: hostile}}
 	for _, l := range []letter.Letter{
 		{Claimed: hostile, Text: new(hostile), Attachments: files},

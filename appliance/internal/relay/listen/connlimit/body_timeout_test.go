@@ -130,7 +130,8 @@ func TestTheServerWaitsShortlyForABodyThatNoHandlerReads(t *testing.T) {
 		c := connect(t, unlimited(), func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "done") })
 		start := time.Now()
 		c.write(t, "POST / HTTP/1.1\r\nHost: relay\r\nContent-Length: 100\r\n\r\nonly this")
-		if answer := c.readAll(t); time.Since(start).Round(time.Second) != unreadTimeout {
+		// net/http adds half a second, in which the client can read the answer.
+		if answer := c.readAll(t); time.Since(start).Truncate(time.Second) != unreadTimeout {
 			t.Errorf("the connection ended after %v with %q, want after %v", time.Since(start), answer, unreadTimeout)
 		}
 	})
