@@ -18,9 +18,8 @@ import (
 )
 
 const (
-	// The progress is saved after so many parts, and on a slow line after so long, because others show it.
+	// The progress is saved after so many parts, and also each second, because others show it.
 	partsPerSave = 8
-	saveInterval = 2 * time.Second
 	// progressInterval is the time between two reports of how far the posts have got.
 	progressInterval = 100 * time.Millisecond
 	// rateLimitPause is the pause after a refusal of the rate limit. Each refusal wastes the upload of a part.
@@ -51,11 +50,12 @@ type uploader struct {
 	end context.CancelCauseFunc
 	// command ends only with the command. The post of the letter is not broken off otherwise, so that its outcome is known.
 	command     context.Context
-	saved       time.Time // when the progress was last saved, or the upload began
-	isUnsaved   bool      // the progress has changed
-	hasMoved    bool      // a relay has confirmed a part
-	needsReseal bool      // a relay would take the letter if its parts were not raw
-	isLast      bool      // the letter had expired before its upload began, and this is its last try
+	hasMoved    bool // a relay has confirmed a part
+	needsReseal bool // a relay would take the letter if its parts were not raw
+	isLast      bool // the letter had expired before its upload began, and this is its last try
+
+	mu        sync.Mutex // held while the progress is changed or saved
+	isUnsaved bool       // the progress has changed
 }
 
 // upload makes one try for a letter in parts.
@@ -81,7 +81,7 @@ func (p *parcel) uploadAsItIs(command context.Context) (_ try, needsReseal bool)
 		p.letter.Upload.Progress = outbox.Progress{}
 	}
 	ctx, end := context.WithCancelCause(command)
-	u := uploader{parcel: p, Upload: p.letter.Upload, end: end, command: command, saved: time.Now(), isLast: p.isLastTry() && len(p.letter.Upload.Progress) == 0}
+	u := uploader{parcel: p, Upload: p.letter.Upload, end: end, command: command, isLast: p.isLastTry() && len(p.letter.Upload.Progress) == 0}
 	for uri, r := range p.relays {
 		if r.flight.has.Parts > 0 { // from the head start
 			u.record(uri)
@@ -91,8 +91,9 @@ func (p *parcel) uploadAsItIs(command context.Context) (_ try, needsReseal bool)
 	defer watching.Wait()
 	defer end(nil)
 	watching.Go(func() {
-		for times.Sleep(ctx, time.Second) == nil { // a pause or a stalled post need not hold up a cancellation
+		for times.Sleep(ctx, time.Second) == nil { // a pause or a stalled post holds up neither a cancellation nor the progress
 			u.check()
+			u.saveProgress()
 		}
 	})
 	defer p.retrier.letOvertake(command, entry{Letter: p.letter})()
@@ -131,9 +132,11 @@ func (u *uploader) fail(err error) {
 
 // saveProgress ignores a failure, which only costs another upload.
 func (u *uploader) saveProgress() {
+	u.mu.Lock()
+	defer u.mu.Unlock()
 	if u.isUnsaved {
 		u.slot.SaveProgress(u.Progress)
-		u.isUnsaved, u.saved = false, time.Now()
+		u.isUnsaved = false
 	}
 }
 
@@ -172,6 +175,8 @@ func (u *uploader) checkOffer(ctx context.Context, route did.Route) error {
 
 // record copies what a relay has confirmed from its flight into the progress.
 func (u *uploader) record(uri string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
 	if has := u.relays[uri].flight.has; has != u.Progress[uri] {
 		u.hasMoved = u.hasMoved || has.Parts > 0
 		u.Progress[uri], u.isUnsaved = has, true
@@ -243,7 +248,7 @@ func (u *uploader) postPart(ctx context.Context, route did.Route) error {
 		return err
 	}
 	u.record(route.URI)
-	if f.has.Parts%partsPerSave == 0 || time.Since(u.saved) >= saveInterval {
+	if f.has.Parts%partsPerSave == 0 {
 		u.saveProgress()
 	}
 	return nil

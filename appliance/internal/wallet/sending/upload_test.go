@@ -3,6 +3,7 @@ package sending
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -380,14 +381,16 @@ func TestALetterIsLeftToTheCommandThatCancelsIt(t *testing.T) {
 	u.wantFiles(t, "")
 }
 
-func TestASlowUploadShowsEachPart(t *testing.T) {
+func TestAStalledUploadShowsWhatIsConfirmed(t *testing.T) {
 	u, d := newUploading(t, 1), album("hi", 3)
 	u.leaveUpload(t, d, 1)
+	isShown := func() bool { return u.retrier().entries()[0].Upload.Progress[u.url].Parts == len(u.parts) }
 	u.answerWith(func(q request) answer {
-		if q.kind == 'g' {
-			time.Sleep(saveInterval) // a slow line
-		} else if len(u.parts) == 2 {
-			u.wantListed(t, "sending", "2 kB of 3 kB")
+		if len(u.parts) >= 2 { // the posts of the last part and of the letter stall
+			for end := time.Now().Add(30 * time.Second); !isShown() && time.Now().Before(end); {
+				time.Sleep(20 * time.Millisecond)
+			}
+			u.wantListed(t, "sending", fmt.Sprintf("%d kB of 3 kB", len(u.parts)))
 		}
 		return answer{}
 	})
