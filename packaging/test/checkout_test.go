@@ -26,13 +26,13 @@ func outside(t *testing.T, script string, args ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// goDownloads returns a folder that has this machine's Go and its checksum, under the names of the official files.
+// goDownloads returns a folder that has this machine's Go and its checksum, with the names and the modes of the official files.
 func goDownloads(t *testing.T) string {
 	t.Helper()
 	folder := filepath.Join(t.TempDir(), "go")
 	outside(t, `mkdir -m 755 "$1"
 archive=$1/$(sed -n 's/^release=\([^ ]*\).*/\1/p' packaging/with-go).linux-amd64.tar.gz
-tar -ch -C "$(go env GOROOT)" --exclude ./test --exclude testdata --transform 's/^\./go/' . | gzip -1 >"$archive"
+tar -ch -C "$(go env GOROOT)" --mode u+w --exclude ./test --exclude testdata --transform 's/^\./go/' . | gzip -1 >"$archive"
 sha256sum "$archive" | head -c 64 >"$archive.sha256"`, folder)
 	return folder
 }
