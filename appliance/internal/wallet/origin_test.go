@@ -27,17 +27,17 @@ func TestHowRulesBringMailToARelay(t *testing.T) {
 		rules []policy.Rule
 		want  Origin
 	}{
-		"copy-to":                  {copies, Origin{Copied: true}},
-		"forward-to":               {forwards, Origin{Forwarded: true}},
-		"both in two rules":        {slices.Concat(forwards, copies), Origin{true, true}},
-		"both in one rule":         {simple.Delivery{Copies: []policy.Target{there}, Forward: &there}.Rules(), Origin{true, true}},
-		"a forward elsewhere":      {simple.Delivery{Copies: []policy.Target{there}, Forward: &third}.Rules(), Origin{Copied: true}},
-		"a copy elsewhere":         {simple.Delivery{Copies: []policy.Target{third}}.Rules(), Origin{}},
-		"the only store":           {plan("", step("1", policy.Store, 1, there)), Origin{Forwarded: true}},
-		"a standby":                {plan("", step("1", policy.Store, 1, here, there)), Origin{Forwarded: true}},
-		"after a failure":          {plan(policy.Failure, step("1", policy.Store, 1, here), step("2", policy.Store, 1, there)), Origin{Forwarded: true}},
-		"after a success":          {plan(policy.Success, step("1", policy.Store, 1, here), step("2", policy.Store, 1, there)), Origin{Copied: true}},
-		"an archive":               {plan(policy.Always, step("1", policy.Store, 1, here), step("2", policy.Archive, 1, there)), Origin{}},
+		"copy-to":                    {copies, Origin{Copied: true}},
+		"forward-to":                 {forwards, Origin{Forwarded: true}},
+		"both in two rules":          {slices.Concat(forwards, copies), Origin{true, true}},
+		"both in one rule":           {simple.Delivery{Copies: []policy.Target{there}, Forward: &there}.Rules(), Origin{true, true}},
+		"a forward elsewhere":        {simple.Delivery{Copies: []policy.Target{there}, Forward: &third}.Rules(), Origin{Copied: true}},
+		"a copy elsewhere":           {simple.Delivery{Copies: []policy.Target{third}}.Rules(), Origin{}},
+		"the only store":             {plan("", step("1", policy.Store, 1, there)), Origin{Forwarded: true}},
+		"a standby":                  {plan("", step("1", policy.Store, 1, here, there)), Origin{Forwarded: true}},
+		"after a failure":            {plan(policy.Failure, step("1", policy.Store, 1, here), step("2", policy.Store, 1, there)), Origin{Forwarded: true}},
+		"after a success":            {plan(policy.Success, step("1", policy.Store, 1, here), step("2", policy.Store, 1, there)), Origin{Copied: true}},
+		"an archive":                 {plan(policy.Always, step("1", policy.Store, 1, here), step("2", policy.Archive, 1, there)), Origin{}},
 		"one's own relay by its DID": {plan("", step("1", policy.Store, 2, at("a.example"), there)), Origin{Copied: true}},
 	} {
 		var got, own Origin

@@ -17,6 +17,7 @@ func (k *PublicKey) UnmarshalText(text []byte) error {
 	if recoveryKey().Match(text) {
 		return errors.New("this is a recovery key, which is secret: use its public key, which age-keygen -y prints")
 	}
+	//lint:ignore SA1019 the recovery keys that users keep are X25519 keys
 	r, err := age.ParseX25519Recipient(strings.ToLower(strings.TrimSpace(string(text))))
 	if err != nil {
 		return errors.New("not an age public key: expected age1 and 58 more letters and digits")
@@ -30,6 +31,7 @@ type RecoveryKey struct{ identity *age.X25519Identity }
 
 // NewRecoveryKey returns a random key.
 func NewRecoveryKey() (RecoveryKey, error) {
+	//lint:ignore SA1019 the age of Debian 12 must open a backup, and has no hybrid keys
 	identity, err := age.GenerateX25519Identity()
 	return RecoveryKey{identity}, err
 }
