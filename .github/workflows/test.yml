@@ -21,7 +21,7 @@ jobs:
           - bash .ci/run compatible
           - go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
     runs-on: ubuntu-24.04 # has the shellcheck of Debian 12; a later one may have other rules
-    timeout-minutes: 30
+    timeout-minutes: 45 # above the timeout of .ci/run, which names a test that hangs
     steps:
       - uses: actions/checkout@v7
         with:

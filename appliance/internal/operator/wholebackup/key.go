@@ -31,7 +31,7 @@ type RecoveryKey struct{ identity *age.X25519Identity }
 
 // NewRecoveryKey returns a random key.
 func NewRecoveryKey() (RecoveryKey, error) {
-	//lint:ignore SA1019 the age of Debian 12 must open a backup, and has no hybrid keys
+	//lint:ignore SA1019 the program age of Debian 12 must open a backup, and reads only this kind of age key
 	identity, err := age.GenerateX25519Identity()
 	return RecoveryKey{identity}, err
 }
