@@ -229,6 +229,9 @@ func FuzzReadMessages(f *testing.F) {
 // Every UTF-8 text arrives unchanged.
 func FuzzEnvelopeText(f *testing.F) {
 	f.Add("{\"protected\":\"e30\"}\r\n\t\x00\u2028 <ä😀\uFFFD>")
+	for _, text := range []string{``, `"`, `{"iv":"ä"}`, `\`, `\"`, `"\`, `\\""`} {
+		f.Add(text)
+	}
 	f.Fuzz(func(t *testing.T, text string) {
 		if !utf8.ValidString(text) {
 			return // envelopes are always UTF-8

@@ -1,12 +1,14 @@
 package client
 
 import (
+	"bytes"
 	"encoding/json"
 	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
 	"math"
+	"strings"
 )
 
 // maxValue is the size limit, in bytes, of a value that is not an envelope.
@@ -97,17 +99,34 @@ func (r *jsonReader) value(v any) error {
 // longString reads a string of up to max bytes, as it is written. A longer one is ErrTooLong.
 func (r *jsonReader) longString(max int64) (string, error) {
 	r.limit(max)
-	token, err := r.decoder.ReadToken()
+	if kind := r.decoder.PeekKind(); kind != jsontext.KindString && kind != jsontext.KindInvalid {
+		return "", errSyntax
+	}
+	quoted, err := r.decoder.ReadValue()
 	if errors.Is(err, errTooLong) {
 		return "", fmt.Errorf("%w: %d bytes", ErrTooLong, max)
 	}
 	if err != nil {
 		return "", decodeError(err)
 	}
-	if token.Kind() != jsontext.KindString {
-		return "", errSyntax
+	return unquote(quoted), nil
+}
+
+// unquote returns the text of a valid JSON string. Most envelopes have no other escapes than those of their quotes, and
+// then need no second pass byte by byte.
+func unquote(quoted []byte) string {
+	escaped, backslash := quoted[1:len(quoted)-1], []byte(`\`)
+	escapes := bytes.Count(escaped, backslash)
+	if escapes != bytes.Count(escaped, []byte(`\"`)) {
+		text, _ := jsontext.AppendUnquote(nil, quoted) // fails only for an invalid string
+		return string(text)
 	}
-	return token.String(), nil
+	var text strings.Builder
+	text.Grow(len(escaped) - escapes)
+	for piece := range bytes.SplitSeq(escaped, backslash) {
+		text.Write(piece)
+	}
+	return text.String()
 }
 
 func (r *jsonReader) skip() error {
