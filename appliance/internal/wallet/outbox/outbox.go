@@ -96,6 +96,8 @@ type Letter struct {
 	Dismissed bool `json:"dismissed,omitzero"`
 	// Content is the id that follows from the content, if the letter has another one because that id was taken.
 	Content string `json:"content,omitzero"`
+	// MessageID is the id inside a whole envelope that its sender cannot open again. A repeat that goes in parts keeps it.
+	MessageID string `json:"messageID,omitzero"`
 	// Whole is nil unless the envelope has files inside, which a later try can move into parts.
 	Whole *Whole `json:"whole,omitzero"`
 	// Upload is nil unless the files go in parts.

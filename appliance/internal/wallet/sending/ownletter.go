@@ -148,7 +148,7 @@ func (o *ownLetter) prepare(ctx context.Context, p Retrier) (err error) {
 func (o *ownLetter) reuse(envelope []byte) {
 	l, earlier := &o.letter, o.earlier
 	o.envelope = envelope
-	l.Keys, l.Whole, l.Upload = earlier.Keys, earlier.Whole, earlier.Upload
+	l.Keys, l.Whole, l.Upload, l.MessageID = earlier.Keys, earlier.Whole, earlier.Upload, earlier.MessageID
 	switch {
 	case l.Upload == nil:
 	case earlier.IsExpired(): // it never began

@@ -77,7 +77,10 @@ func (p *parcel) pack(ctx context.Context, s shape) (err error) {
 	p.envelope, p.isPacked = envelope, true
 	l := &p.letter
 	l.Draft, l.Upload, l.Whole, l.Keys = s == sealed, upload, p.wholeWith(key), keysOf(p.party)
-	l.Size, l.TooLarge = p.size(), false
+	l.Size, l.TooLarge, l.MessageID = p.size(), false, ""
+	if s == whole && l.Whole == nil && p.canSplit() {
+		l.MessageID = p.draft.id
+	}
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package sending
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -94,7 +95,7 @@ func (p *parcel) split(ctx context.Context) error {
 	if err := p.loadDraft(); err != nil {
 		return err
 	}
-	p.draft.earlier = p.envelope
+	p.draft.id, p.draft.earlier = cmp.Or(p.draft.id, p.letter.MessageID), p.envelope
 	if err := p.checkLetter(); err != nil {
 		return err
 	}

@@ -71,6 +71,21 @@ func TestAWaitingEnvelopeGoesInPartsWithoutItsFiles(t *testing.T) {
 	}
 }
 
+// A reader recognizes the envelopes of one message by its id.
+func TestWithoutAnIdentityARepeatKeepsTheIDOfItsMessageInParts(t *testing.T) {
+	t.Setenv("HOME", t.TempDir())
+	u, d := newUploading(t, 1), album("hi", 2)
+	u.Identity, u.Anonymous = "", true
+	u.answerAll(answer{status: -relayOff.status})
+	wallettest.WantTemporary(t, u.send(t, d), true)
+	_, first := u.take()
+	u.answerAll(proxyLimit, 'w')
+	wallettest.WantError(t, u.send(t, d), "")
+	if got, want := u.arrivals[0], first[0]; got.Message.ID != want.Message.ID || got.repeats != want.digest {
+		t.Errorf("the message in parts has the id %s and names %x, want %s and %x", got.Message.ID, got.repeats, want.Message.ID, want.digest)
+	}
+}
+
 func TestAnEnvelopeThatCannotGoInPartsHoldsUpNoLargerOneThatCan(t *testing.T) {
 	u, d := newUploading(t, 1), album("hi", 2)
 	u.answerAll(relayOff)

@@ -27,7 +27,7 @@ const TAG_BYTES = 16;
  */
 async function newSealing({ key }) {
   return {
-    id: crypto.randomUUID(),
+    id: /** @type {string} */ (crypto.randomUUID()),
     createdTime: Math.floor(Date.now() / 1000),
     ...await agreeInBrowser(key).catch(() => agreeInScript(fromBase64(key))),
     contentKey: await crypto.subtle.generateKey({ name: 'AES-GCM', length: 256 }, true, ['encrypt']),

@@ -1,5 +1,5 @@
 // Brings a draft to the relay, in one envelope or in parts, and remembers how far the attempts have come.
-/* global seal, utf8, toJSON, digestOf, depositPatiently, currentOffer, Compressor, Flight, startClock, readRange, countParts, Parts, linkedData, PART_BYTES, LONGEST_LINK */
+/* global seal, newSealing, utf8, toJSON, digestOf, depositPatiently, currentOffer, Compressor, Flight, startClock, readRange, countParts, Parts, linkedData, PART_BYTES, LONGEST_LINK */
 /* exported Transfer, messageLimit */
 'use strict';
 
@@ -19,6 +19,7 @@
  *
  * @typedef {object} Letter The envelope with the text. It has the files, or the links to their parts.
  * @property {Draft} draft
+ * @property {string} id of its message
  * @property {string} digest of its content
  * @property {Bytes} envelope
  * @property {boolean} mayHaveArrived
@@ -103,7 +104,7 @@ class Transfer {
   #receipts = [];
   /** A draft of this size has been too large for one envelope. */
   #splitFrom = Infinity;
-  /** @type {{draft: Draft, digest: string} | undefined} The envelope of a draft that was split although it may have arrived. */
+  /** @type {{draft: Draft, id: string, digest: string} | undefined} The envelope of a draft that was split although it may have arrived. */
   #whole;
   /** Is true if any letter may have arrived, also one of a draft that has changed since. */
   anyMayHaveArrived = false;
@@ -168,7 +169,7 @@ class Transfer {
     const outcome = letter.envelope.length > this.#offer.uploadLimit ? TOO_LARGE : await this.#postLetter(letter, attempt, { isTooLate: () => false, receipts: [] });
     if (!this.#canSplit(draft) || !(outcome.isOverProxyLimit || outcome === TOO_LARGE)) return outcome;
     this.#splitFrom = sizeOf(draft);
-    if (letter.mayHaveArrived) this.#whole = { draft, digest: await digestOf(letter.envelope) };
+    if (letter.mayHaveArrived) this.#whole = { draft, id: letter.id, digest: await digestOf(letter.envelope) };
     return this.#sendInParts(draft, attempt);
   }
 
@@ -292,7 +293,7 @@ class Transfer {
   }
 
   /**
-   * Returns the header by which a reader that has the draft in one envelope drops its letter.
+   * Returns the header by which a reader that also gets the draft in one envelope shows it once.
    * @param {Draft} draft
    */
   #marksOf(draft) {
@@ -327,7 +328,10 @@ class Transfer {
    */
   async #letterFor(draft, content, marks) {
     const digest = await digestOf(toJSON(content));
-    return this.#letter?.digest === digest ? this.#letter : { draft, digest, envelope: await seal(content, this.#offer, marks), mayHaveArrived: false };
+    if (this.#letter?.digest === digest) return this.#letter;
+    const sealing = await newSealing(this.#offer);
+    if (this.#whole && isSameDraft(this.#whole.draft, draft)) sealing.id = this.#whole.id; // it proves that both have one sender
+    return { draft, id: sealing.id, digest, envelope: await seal(content, this.#offer, marks, sealing), mayHaveArrived: false };
   }
 
   /**
