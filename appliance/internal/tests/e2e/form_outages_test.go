@@ -3,11 +3,14 @@
 package e2e
 
 import (
+	"bytes"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -286,6 +289,26 @@ func checkOutageCuts(t *testing.T, b *tab) {
 		b.sees(t, "#status", "Sent")
 		s.ann.readsFiles(t, text, photo)
 	}
+
+	var late atomic.Pointer[http.Request] // the whole envelope arrives after the parts were read
+	s.cutLarge(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body) // it is in memory
+		held := r.Clone(t.Context())
+		held.Body = io.NopCloser(bytes.NewReader(body))
+		late.Store(held)
+		w.WriteHeader(http.StatusBadGateway)
+	})
+	b.write(t, s.link, "late", savedAs(t, "photo", photo))
+	b.fakeClock(t)
+	b.runClock(t)
+	b.click(t, "#send", "Sent")
+	s.ann.readsFiles(t, "late", photo)
+	response := httptest.NewRecorder()
+	s.passOn(response, late.Load())
+	if response.Code/100 != 2 {
+		t.Fatalf("the late envelope gets the status %d, want 2xx", response.Code)
+	}
+	s.ann.readsFiles(t, "", photo)
 
 	b.write(t, s.link, "")
 	b.do(t, "evaluate", "document.querySelector('#text').value = 'x'.repeat(800000); 0")

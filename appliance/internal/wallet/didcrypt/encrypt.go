@@ -1,6 +1,7 @@
 package didcrypt
 
 import (
+	"bytes"
 	"crypto/ecdh"
 	"crypto/rand"
 	"crypto/sha256"
@@ -41,11 +42,14 @@ func Authcrypt(m Message, from Secret, to did.Party) ([]byte, error) {
 }
 
 // Encrypt is Authcrypt, or Anoncrypt if from is nil. It also returns the key for Reopen. earlier is nil, or an envelope
-// with the same message that the recipient may have: see Repeats.
+// with the same message that the recipient may have. The result names the first envelope of that message: see Repeats.
 func Encrypt(m Message, from *Secret, to did.Party, earlier []byte) ([]byte, ContentKey, error) {
 	var h header
 	if earlier != nil {
-		digest := sha256.Sum256(earlier)
+		digest, isRepeat := Repeats(bytes.NewReader(earlier))
+		if !isRepeat {
+			digest = sha256.Sum256(earlier)
+		}
 		h.Repeats = []byte(`"` + toBase64(digest[:]) + `"`)
 	}
 	if from == nil {

@@ -5,9 +5,9 @@ import (
 	"io"
 )
 
-// Repeats returns the digest of an earlier envelope with the same message, if the header of an envelope names one. The
-// form does that if it sends a draft in parts that may have arrived whole. Nothing proves the claim, so a reader may
-// drop only the envelope that makes it.
+// Repeats returns the digest of the first envelope with the same message, if the header of an envelope names one. A
+// sender does that if it encrypts a message anew that may have arrived. Nothing proves the claim, so a reader may drop
+// another envelope for it only after comparing their messages.
 func Repeats(envelope io.Reader) (digest [sha256.Size]byte, ok bool) {
 	h, errHeader := decodeHeader[struct {
 		Repeats string `json:"holdmail_repeats"`

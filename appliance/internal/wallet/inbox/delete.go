@@ -128,6 +128,9 @@ func (c *Claims) removeParts(letter Entry, files [][]didcrypt.PartLink, removed 
 		}
 		maps.Copy(parts, found)
 	}
+	if len(idsWithout(idsOf(files), parts)) > 0 { // another envelope of its message may still bring the files
+		c.inbox.noteRepeated(letter.ID)
+	}
 	for id, part := range parts {
 		if part.Number > 0 {
 			if err := owned.RemoveAll(c.inbox.FilesOf(part)); err != nil {

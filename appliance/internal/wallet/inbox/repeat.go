@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
@@ -14,69 +15,104 @@ import (
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
-// repeatsFolder has the envelopes that name an earlier one with the same message, until SortOutRepeats.
-const repeatsFolder = "repeats"
+const (
+	// repeatsFolder has the envelopes that name an earlier one with the same message, and those that a kept repeat has
+	// named, until SortOutRepeats.
+	repeatsFolder = "repeats"
+	// repeatedFile has a line "ORIGINAL DIGEST ID" for each repeat that has become an entry, and a line "ID" for each entry
+	// that was deleted while it lacked parts. It thus has at most two short lines for each line of recordFile.
+	repeatedFile = "repeated"
+)
 
-// SortOutRepeats makes a new entry of each saved repeat, unless the owner has deleted the envelope that it names, or has one
-// for which opens returns true. Such a repeat is removed, and the parts that partsOf returns for it count as claimed.
-func (in Inbox) SortOutRepeats(opens func(Entry) bool, partsOf func(Entry) []string) error {
+// Repeat is what an envelope in repeatsFolder opens to.
+type Repeat struct {
+	// Digest is equal for all envelopes of a message, and only their sender can make one that has it. It may be "".
+	Digest string
+	Parts  []string // ids
+	// IsIn reports whether an entry with the same Digest is whole, and has the files that are inside the envelope.
+	IsIn func(Entry) bool
+}
+
+// SortOutRepeats makes a new entry of each envelope in repeatsFolder, unless another entry stands for it. That is the original
+// that the envelope names, or a repeat of the same original with the same Digest. The entry must be whole, or have been whole
+// when the owner deleted it. The envelope is then removed, and its parts count as claimed.
+func (in Inbox) SortOutRepeats(open func(Entry) Repeat, isWhole func(Entry) bool) error {
 	repeats, err := in.repeats()
 	if err != nil || len(repeats) == 0 {
 		return err
 	}
 	removeAbandoned(in.path(repeatsFolder), time.Now())
-	originals, err := in.originals()
+	entries, err := in.allEntries()
 	if err := cmp.Or(err, owned.MakeFolder(in.path(newFolder))); err != nil {
 		return err
 	}
+	known := in.repeated()
+	standsIn := func(id string, suffices func(Entry) bool) bool {
+		e, ok := entries[id]
+		return ok && !known.lacked[id] && (e.IsEmptied() || suffices(e))
+	}
 	var claimed claimedIDs
-	for _, r := range namedFirst(repeats) {
-		e := r.Entry
-		if original, ok := originals[r.original]; ok && (original.IsEmptied() || opens(original)) {
-			parts := partSet{}
-			for _, id := range partsOf(e) {
-				parts[id] = Entry{}
+	for _, e := range repeats {
+		r, original, path := open(e), cmp.Or(originalOf(e), e.ID), e.Path
+		_, isCopy := entries[e.ID] // it shares its parts with that entry, and ShowNew drops it
+		if !isCopy && (standsIn(original, isWhole) || standsIn(known.kept[original][r.Digest], r.IsIn)) {
+			if err = durable.Remove(path); err == nil {
+				parts := partSet{}
+				for _, id := range r.Parts {
+					parts[id] = Entry{}
+				}
+				claimed.add(in, parts) // after a failure, they expire as loose parts
 			}
-			claimed.add(in, parts) // after a failure, they expire as loose parts
-			err = durable.Remove(e.Path)
-			e = Entry{}
 		} else {
 			e.Path = in.path(newFolder, e.ID)
-			err = durable.Rename(r.Path, e.Path)
+			entries[e.ID], err = e, durable.Rename(path, e.Path)
+			if err == nil && !isCopy && original != e.ID && r.Digest != "" {
+				known.add(original, r.Digest, e.ID)
+				in.noteRepeated(original, r.Digest, e.ID)
+			}
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // another process may have sorted it
 			return err
 		}
-		originals[r.ID] = e
 	}
 	return in.syncNames()
 }
 
-// repeat is an entry with the id of the envelope that it names.
-type repeat struct {
-	Entry
-	original string
+// repeated is the content of repeatedFile.
+type repeated struct {
+	kept   map[string]map[string]string // the id of the last repeat, by its original and its digest
+	lacked map[string]bool              // the ids of the entries that were deleted while they lacked parts
 }
 
-// namedFirst returns the repeats, each after any other that it names.
-func namedFirst(entries []Entry) (ordered []repeat) {
-	left := make(map[string]Entry, len(entries))
-	for _, e := range entries {
-		left[e.ID] = e
+func (r repeated) add(original, digest, id string) {
+	if r.kept[original] == nil {
+		r.kept[original] = map[string]string{}
 	}
-	var add func(id string)
-	add = func(id string) {
-		if e, ok := left[id]; ok {
-			delete(left, id)
-			original := originalOf(e)
-			add(original)
-			ordered = append(ordered, repeat{e, original})
+	r.kept[original][digest] = id
+}
+
+// repeated reads repeatedFile.
+func (in Inbox) repeated() repeated {
+	r := repeated{map[string]map[string]string{}, map[string]bool{}}
+	text, _ := os.ReadFile(in.path(repeatedFile)) // most inboxes lack it
+	for line := range strings.Lines(string(text)) {
+		switch fields := strings.Fields(line); len(fields) {
+		case 1:
+			r.lacked[fields[0]] = true
+		case 3:
+			r.add(fields[0], fields[1], fields[2])
 		}
 	}
-	for _, e := range entries {
-		add(e.ID)
+	return r
+}
+
+// noteRepeated adds a line to repeatedFile, as far as it can: a full disk must stop neither reading nor deleting.
+func (in Inbox) noteRepeated(fields ...string) {
+	if f, err := owned.OpenFile(in.path(repeatedFile), os.O_WRONLY|os.O_APPEND); err == nil {
+		f.WriteString("\n" + strings.Join(fields, " ")) // a full disk may have cut the line before
+		f.Sync()
+		f.Close()
 	}
-	return ordered
 }
 
 // HasRepeats reports whether SortOutRepeats has work.
@@ -89,8 +125,8 @@ func (in Inbox) repeats() ([]Entry, error) {
 	return in.list(repeatsFolder, func(name string) (Entry, bool) { return Entry{ID: name}, true })
 }
 
-// originals returns all entries by their ids. A deleted one is empty.
-func (in Inbox) originals() (map[string]Entry, error) {
+// allEntries returns all entries by their ids. A deleted one is empty.
+func (in Inbox) allEntries() (map[string]Entry, error) {
 	recorded, errRecord := in.recorded()
 	fresh, errNew := in.waiting() // the new entries come first, so that one that moves is in one of the lists
 	seen, errSeen := in.Seen()

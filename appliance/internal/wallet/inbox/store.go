@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/google/uuid"
@@ -147,6 +148,7 @@ func (s *Store) Sync() error {
 }
 
 func (s *Store) writeBatch() error {
+	s.divertOriginals()
 	err := owned.MakeFolder(s.inbox.path(newFolder))
 	for folder := range s.folders {
 		err = cmp.Or(err, owned.MakeFolder(folder))
@@ -158,6 +160,18 @@ func (s *Store) writeBatch() error {
 		s.batch = slices.Clone(rest) // frees the others
 	}
 	return err
+}
+
+// divertOriginals leaves to SortOutRepeats each envelope of the batch that a kept repeat has named. It runs just before the
+// write, because another relay may bring that repeat during this pickup.
+func (s *Store) divertOriginals() {
+	known, fresh := sync.OnceValue(s.inbox.repeated), s.inbox.path(newFolder)
+	for i := range s.batch {
+		if p := &s.batch[i]; p.folder == fresh && known().kept[p.id] != nil {
+			p.folder = s.inbox.path(repeatsFolder)
+			s.folders[p.folder] = true
+		}
+	}
 }
 
 // syncNames makes the names of the saved envelopes durable.

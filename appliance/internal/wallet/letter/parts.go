@@ -139,17 +139,6 @@ func (o *Opener) Claim(e inbox.Entry) (isLinkless bool, err error) {
 	return parts == nil && r.Cause == nil, err
 }
 
-// SortOutRepeats is Inbox.SortOutRepeats. An original that only needs the key of its sender counts as one that opens.
-func (o *Opener) SortOutRepeats() error {
-	opens := func(e inbox.Entry) bool {
-		l := o.Skim(e)
-		return l.Error == "" || l.Claimed != ""
-	}
-	return o.Inbox.SortOutRepeats(opens, func(e inbox.Entry) []string {
-		return inbox.PartIDs(linksIn(o.read(e).opened.Message.Attachments))
-	})
-}
-
 // Delete is Inbox.Delete with the parts that the letters link to.
 func (o *Opener) Delete(ctx context.Context, entries []inbox.Entry) (deleted int, err error) {
 	return o.Inbox.Delete(ctx, entries, func(e inbox.Entry) [][]didcrypt.PartLink {

@@ -1,10 +1,21 @@
 package receiving
 
 import (
+	"cmp"
+	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/google/uuid"
+
+	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
 
 // repeatOf returns the envelopes of a message that goes in parts after its whole envelope may have arrived.
@@ -64,19 +75,171 @@ func TestARepeatIsDroppedIfItsOriginalComesBeforeItIsShown(t *testing.T) {
 	r.wantNames(t, "parts/*", 0)
 }
 
-// A sender makes a third envelope if its whole one is refused, and another relay does not announce raw parts.
-func TestARepeatOfARepeatIsDropped(t *testing.T) {
-	for hasWhole, want := range map[bool]string{false: "#1 " + scan, true: "#1"} {
-		r := newReader(t)
-		whole := r.text("look")
-		second := r.repeatOf(whole)
-		r.save(append(r.repeatOf(second[len(second)-1]), second...)...)
-		if hasWhole {
-			r.save(whole)
+// shipment is one envelope of a message, with its parts.
+type shipment struct {
+	parts  []string
+	letter string
+}
+
+func (s shipment) all() []string { return append(slices.Clone(s.parts), s.letter) }
+
+// ship seals m with a scan, in the form 'w' for whole, 'r' for raw parts or 'p' for other parts. from may be nil, and earlier "".
+func (r *reader) ship(from *identity.Identity, m didcrypt.Message, content string, form rune, earlier string) (s shipment) {
+	file := didcrypt.Attachment{Filename: "scan.pdf", Content: []byte(content)}
+	switch form {
+	case 'r':
+		s.parts, file = wallettest.InRawParts(r.t, r.DID(), file.Filename, file.Content, 5)
+	case 'p':
+		s.parts, file = wallettest.InParts(r.t, r.DID(), file.Filename, file.Content, 5)
+	}
+	var secret *didcrypt.Secret
+	if from != nil {
+		m.From = string(from.DID())
+		secret = &didcrypt.Secret{KeyID: m.From + did.AddressKey, Key: from.AgreementKey()}
+	}
+	var named []byte
+	if earlier != "" {
+		named = []byte(earlier)
+	}
+	m.Attachments = []didcrypt.Attachment{file}
+	letter, _, err := didcrypt.Encrypt(m, secret, partyOf(r.t, r.Identity), named)
+	must(r.t, err)
+	s.letter = string(letter)
+	return s
+}
+
+// chain returns one message in each of the forms. Each repeats the one before it.
+func (r *reader) chain(from *identity.Identity, forms string) map[rune]shipment {
+	m, all, earlier := didcrypt.Basic("", r.DID(), "look", r.now), map[rune]shipment{}, ""
+	for _, form := range forms {
+		all[form] = r.ship(from, m, scan, form, earlier)
+		earlier = all[form].letter
+	}
+	return all
+}
+
+func TestAMessageIsShownOnceWhicheverOfItsEnvelopesCome(t *testing.T) {
+	for forms, orders := range map[string]string{"wrp": "w r p wr rw wp pw rp pr wrp wpr rwp rpw pwr prw rr rwr rpr", "rp": "rp pr"} {
+		for order := range strings.FieldsSeq(orders) {
+			for _, way := range []string{"in one fetch", "in separate fetches", "with deletion"} {
+				t.Run(fmt.Sprintf("%s of %s %s", order, forms, way), func(t *testing.T) {
+					r := newReader(t)
+					var from *identity.Identity
+					if way == "in separate fetches" {
+						from = r.meet("ben")
+					}
+					chain, want := r.chain(from, forms), "#1 "+scan
+					for i, form := range order {
+						r.save(chain[form].all()...)
+						if way == "in one fetch" && i < len(order)-1 {
+							continue
+						}
+						r.wantFiles(t, "", want)
+						if way == "with deletion" && i == 0 {
+							r.delete(t, 1)
+						}
+						want = ""
+					}
+					r.wantNames(t, "parts/*", 0)
+					r.wantNames(t, "repeats/*", 0)
+				})
+			}
 		}
-		r.wantFiles(t, "", want)
-		r.wantNames(t, "parts/*", 0)
-		r.wantNames(t, "repeats/*", 0)
+	}
+}
+
+func TestAnEnvelopeIsNotDroppedForOneThatLacksAPart(t *testing.T) {
+	for _, tt := range []struct{ forms, order string }{{"wrp", "rw"}, {"wrp", "rp"}, {"rp", "rp"}, {"rp", "pr"}} {
+		for _, deletes := range []bool{false, true} {
+			t.Run(fmt.Sprint(tt, deletes), func(t *testing.T) {
+				r := newReader(t)
+				chain := r.chain(nil, tt.forms)
+				r.save(chain[rune(tt.order[0])].all()[1:]...)
+				r.wantFiles(t, "", "#1 "+oneMissing)
+				if deletes {
+					r.delete(t, 1)
+				}
+				r.save(chain[rune(tt.order[1])].all()...)
+				r.wantFiles(t, "", "#2 "+scan)
+			})
+		}
+	}
+}
+
+func TestAnOriginalIsNotDroppedForADamagedRepeat(t *testing.T) {
+	for _, pattern := range []string{"seen/*", "senders/*.parts/*-*"} {
+		r := newReader(t)
+		chain := r.chain(nil, "wr")
+		r.save(chain['r'].all()...)
+		r.wantFiles(t, "", "#1 "+scan)
+		must(t, os.WriteFile(r.files(pattern)[0], []byte("damaged"), 0o600))
+		r.save(chain['w'].letter)
+		r.wantFiles(t, "", "#2 "+scan)
+	}
+}
+
+func TestAnOriginalIsDroppedForARepeatWhosePartsCameLate(t *testing.T) {
+	r := newReader(t)
+	chain := r.chain(nil, "wr")
+	r.save(chain['r'].all()[1:]...)
+	r.wantFiles(t, "", "#1 "+oneMissing)
+	r.save(chain['r'].parts[0])
+	r.wantFiles(t, "", "#1 "+scan)
+	r.delete(t, 1)
+	r.save(chain['w'].letter)
+	r.wantFiles(t, "", "")
+}
+
+func TestAnOriginalIsDroppedIfItsRepeatIsShownDuringItsFetch(t *testing.T) {
+	r := newReader(t)
+	chain, slow := r.chain(nil, "wr"), inbox.Inbox(r.mail()).Store()
+	must(t, slow.Save(client.Message{Envelope: r.text("first"), Received: r.tick()}))
+	must(t, slow.Save(client.Message{Envelope: chain['w'].letter, Received: r.tick()})) // it waits for its batch
+	r.save(chain['r'].all()...)
+	r.wantFiles(t, "", "#1 #2 "+scan)
+	must(t, slow.Sync())
+	r.wantFiles(t, "", "")
+}
+
+func TestAForgedRepeatSuppressesNoEnvelopeOfTheMessageThatItNames(t *testing.T) {
+	for name, tt := range map[string]struct {
+		id       string // of both messages, unless it is ""
+		isProved bool
+		forge    func(*didcrypt.Message)
+		content  string
+		victims  string
+	}{
+		"another id":       {forge: func(m *didcrypt.Message) { m.ID = uuid.NewString() }, victims: "wp"},
+		"an id to guess":   {id: "1", victims: "wp"},
+		"a claimed sender": {isProved: true, victims: "wp"},
+		"another text":     {forge: func(m *didcrypt.Message) { m.Body = []byte(`{"content":"no"}`) }, victims: "wp"},
+		"another thread":   {forge: func(m *didcrypt.Message) { m.Thread = "other" }, victims: "wp"},
+		"a shorter file":   {content: scan[1:], victims: "wp"},
+		"another file":     {content: strings.ToUpper(scan), victims: "w"},
+	} {
+		for _, form := range tt.victims {
+			t.Run(fmt.Sprintf("%s %c", name, form), func(t *testing.T) {
+				r := newReader(t)
+				m := didcrypt.Basic("", r.DID(), "look", r.now)
+				m.ID = cmp.Or(tt.id, m.ID)
+				var from *identity.Identity
+				if tt.isProved {
+					from = r.meet("ben")
+					m.From = string(from.DID())
+				}
+				victim, forged := r.ship(from, m, scan, 'w', ""), m
+				if tt.forge != nil {
+					tt.forge(&forged)
+				}
+				r.save(r.ship(nil, forged, cmp.Or(tt.content, scan), 'r', victim.letter).all()...)
+				r.wantFiles(t, "", "#1 "+cmp.Or(tt.content, scan))
+				if form == 'p' {
+					victim = r.ship(from, m, scan, form, victim.letter)
+				}
+				r.save(victim.all()...)
+				r.wantFiles(t, "", "#2 "+scan)
+			})
+		}
 	}
 }
 

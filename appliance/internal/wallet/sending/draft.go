@@ -63,7 +63,7 @@ type Draft struct {
 	id        string
 	written   time.Time // zero means now
 	fromPrior string    // optional; not part of the digest that detects a repeat
-	earlier   []byte    // a whole envelope of the draft that may have arrived, or nil
+	earlier   []byte    // an envelope of the draft that may have arrived, or nil
 	salt      string    // random with --again, so that the digest matches no earlier letter
 }
 

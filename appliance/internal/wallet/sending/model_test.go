@@ -1,6 +1,7 @@
 package sending
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"io/fs"
@@ -60,7 +61,7 @@ type history struct {
 
 	mu        sync.Mutex                            // guards confirmed during a command
 	confirmed map[string]map[[sha256.Size]byte]bool // the parts that the sender knows each relay to have
-	letter    *[sha256.Size]byte                    // the envelope that has arrived, until the message ends
+	letter    *identification                       // of what has arrived, until the message ends
 	isDamaged bool                                  // the letter may lose its content
 	isHarmed  bool                                  // the open letter may be given up
 }
@@ -175,6 +176,12 @@ func copyFolder(t *testing.T, from, to string) {
 	}), "")
 }
 
+// identification is what a reader needs to show the envelopes of a message once.
+type identification struct {
+	first [sha256.Size]byte // the digest of its first envelope
+	id    string
+}
+
 // check looks at what a command has done. isSent means that it has said "sent".
 func (h *history) check(isSent bool) {
 	var arrivals []arrival
@@ -186,13 +193,11 @@ func (h *history) check(isSent bool) {
 		if !m.is(h.draft) {
 			h.rt.Fatal("a relay has got a letter without all its parts")
 		}
-		if slices.ContainsFunc(arrivals, func(other arrival) bool { return other.repeats == m.digest }) {
-			continue // a reader fetches from all relays, and then keeps one of the two
+		message := identification{cmp.Or(m.repeats, m.digest), m.Message.ID}
+		if h.letter != nil && *h.letter != message {
+			h.rt.Fatal("the message has arrived with another first envelope or another id, so it is shown twice")
 		}
-		if h.letter != nil && *h.letter != m.digest && *h.letter != m.repeats {
-			h.rt.Fatal("the message has arrived with other bytes, so it is shown twice")
-		}
-		h.letter = &m.digest
+		h.letter = &message
 	}
 	e, isOpen := h.open()
 	if (isSent || e.State == outbox.Sent) && h.letter == nil {

@@ -14,7 +14,7 @@ import (
 // errNotRaw means that a relay has room for a letter, and no longer announces the form of its parts.
 var errNotRaw = errors.New("its files are encrypted in a form that the recipient's present program may not open")
 
-// reseal replaces raw parts with the form that every reader takes. The new letter names the old one, which may have arrived.
+// reseal replaces raw parts with the form that every reader takes. The new letter repeats the old one, which may have arrived.
 func (p *parcel) reseal(ctx context.Context) error {
 	d, err := p.reopenRaw()
 	if err != nil {
