@@ -182,7 +182,10 @@ func openFile(path string) (*os.File, error) {
 	return durable.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // the flag saves package os four system calls
 }
 
-func readFile(path string, maxBytes int64) ([]byte, error) {
+func readFile(path string, maxBytes int64) ([]byte, error) { return readFileInto(nil, path, maxBytes) }
+
+// readFileInto is like readFile, and overwrites buffer if the file fits into it.
+func readFileInto(buffer []byte, path string, maxBytes int64) ([]byte, error) {
 	f, err := openFile(path)
 	if err != nil {
 		return nil, err
@@ -195,7 +198,10 @@ func readFile(path string, maxBytes int64) ([]byte, error) {
 	if stat.Size() > maxBytes {
 		return nil, fmt.Errorf("it has %d bytes: raise --max-answer", stat.Size())
 	}
-	content := make([]byte, stat.Size())
+	if int64(cap(buffer)) < stat.Size() {
+		buffer = make([]byte, stat.Size())
+	}
+	content := buffer[:stat.Size()]
 	_, err = io.ReadFull(f, content)
 	return content, err
 }

@@ -39,18 +39,18 @@ func (p *Parts) Bytes() (sum int64) {
 func (p *Parts) WriteTo(w io.Writer) (written int64, err error) {
 	var opening sync.WaitGroup
 	defer opening.Wait()
-	var next []byte
+	var next, envelope []byte
 	var errNext error
 	for i := range p.links {
 		if opening.Wait(); i == 0 {
-			next, errNext = p.Open(0)
+			next, errNext = p.open(0, &envelope)
 		}
 		content, err := next, errNext
 		if err != nil {
 			return written, err
 		}
 		if i+1 < len(p.links) {
-			opening.Go(func() { next, errNext = p.Open(i + 1) })
+			opening.Go(func() { next, errNext = p.open(i+1, &envelope) })
 		}
 		n, err := w.Write(content)
 		written += int64(n)
@@ -62,11 +62,15 @@ func (p *Parts) WriteTo(w io.Writer) (written int64, err error) {
 }
 
 // Open returns the content of the part with an index, once it has checked its digest and its size.
-func (p *Parts) Open(index int) ([]byte, error) {
-	envelope, err := readFile(p.places[index], p.maxBytes)
+func (p *Parts) Open(index int) ([]byte, error) { return p.open(index, new([]byte)) }
+
+// open is like Open. It reads the envelope into buffer, which the next call may use again.
+func (p *Parts) open(index int, buffer *[]byte) ([]byte, error) {
+	envelope, err := readFileInto(*buffer, p.places[index], p.maxBytes)
 	if err != nil {
 		return nil, fmt.Errorf("reading part %d: %w", index+1, err)
 	}
+	*buffer = envelope
 	link := p.links[index]
 	if sha256.Sum256(envelope) == link.Digest {
 		opened, _ := didcrypt.Open(envelope, p.secrets, did.ID.Party) // after an error, it has no attachment
