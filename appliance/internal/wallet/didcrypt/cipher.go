@@ -44,14 +44,14 @@ func newGCM(key []byte) (cipher.AEAD, error) {
 	return cipher.NewGCM(block)
 }
 
-// seal encrypts the content of e, whose protected header must be set.
+// seal encrypts the content of e, whose protected header must be set. It overwrites any ciphertext.
 func (c contentCipher) seal(e *jwe, key, content []byte) error {
 	aead, err := c.new(key)
 	if err != nil {
 		return err
 	}
 	e.IV = random(c.ivBytes)
-	sealed := aead.Seal(nil, e.IV, content, e.additionalData())
+	sealed := aead.Seal(e.Ciphertext[:0], e.IV, content, e.additionalData())
 	e.Ciphertext, e.Tag = sealed[:len(sealed)-c.tagBytes], sealed[len(sealed)-c.tagBytes:]
 	return nil
 }

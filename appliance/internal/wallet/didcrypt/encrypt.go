@@ -30,7 +30,7 @@ func anoncryptFor(m Message, h header, keys []did.AgreementKey) ([]byte, Content
 	}
 	// Every library opens this cipher, and Veramo lacks the one that the specification requires.
 	h.Algorithm, h.Cipher = anoncrypt, gcm
-	return encrypt(content, h, nil, keys, nil)
+	return new(buffers).encrypt(content, h, nil, keys, nil)
 }
 
 // Authcrypt returns an envelope that proves its sender to the recipient alone. It is encrypted for all keys
@@ -67,7 +67,7 @@ func Encrypt(m Message, from *Secret, to did.Party, earlier []byte) ([]byte, Con
 		return nil, nil, err
 	}
 	h.Algorithm, h.Cipher, h.SenderKeyID, h.PartyU = authcrypt, cbcHMAC, from.KeyID, octets(from.KeyID)
-	return encrypt(content, h, from.Key, keys, nil)
+	return new(buffers).encrypt(content, h, from.Key, keys, nil)
 }
 
 // usable returns the keys on a curve. A nil curve means the curve of the first supported key.
@@ -90,14 +90,17 @@ func usable(keys []did.AgreementKey, curve ecdh.Curve) ([]did.AgreementKey, erro
 	return valid, nil
 }
 
+// buffers has the memory of the last envelope, which the next one overwrites.
+type buffers struct{ ciphertext, envelope []byte }
+
 // encrypt returns an envelope for keys, which are on one curve. It adds typ, epk and apv to the header. The
 // sender is nil for anoncrypt, and contentKey is nil for a new one.
-func encrypt(content []byte, h header, sender *ecdh.PrivateKey, keys []did.AgreementKey, contentKey ContentKey) ([]byte, ContentKey, error) {
+func (b *buffers) encrypt(content []byte, h header, sender *ecdh.PrivateKey, keys []did.AgreementKey, contentKey ContentKey) ([]byte, ContentKey, error) {
 	ephemeral, err := keys[0].Key.Curve().GenerateKey(rand.Reader)
 	if err != nil {
 		return nil, nil, err
 	}
-	var e jwe
+	e := jwe{Ciphertext: b.ciphertext}
 	for _, key := range keys {
 		e.Recipients = append(e.Recipients, recipient{Header: recipientHeader{KeyID: key.ID}})
 	}
@@ -119,8 +122,9 @@ func encrypt(content []byte, h header, sender *ecdh.PrivateKey, keys []did.Agree
 			return nil, nil, err
 		}
 	}
-	envelope, err := e.encode()
-	return envelope, contentKey, err
+	b.ciphertext = e.Ciphertext
+	b.envelope, err = e.encodeInto(b.envelope)
+	return b.envelope, contentKey, err
 }
 
 // seal sets the header and the content of e, and returns the key of the content. It makes one if key is nil.

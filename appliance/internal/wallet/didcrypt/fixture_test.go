@@ -60,7 +60,7 @@ func letter(t testing.TB, from, to did.ID) []byte {
 // sealed returns an envelope with any header and content.
 func sealed(t testing.TB, content []byte, h header, sender *ecdh.PrivateKey, to person) []byte {
 	t.Helper()
-	envelope, _, err := encrypt(content, h, sender, to.Agreement, nil)
+	envelope, _, err := new(buffers).encrypt(content, h, sender, to.Agreement, nil)
 	check(t, err)
 	return envelope
 }

@@ -130,8 +130,8 @@ func (e *jwe) parseHeader() (header, error) {
 	return h, nil
 }
 
-// encode returns e as JSON. It writes the ciphertext itself, which the encoder would copy twice and search for escapes.
-func (e jwe) encode() ([]byte, error) {
+// encodeInto returns e as JSON, in buffer if it fits. It writes the ciphertext itself, which the encoder would copy twice and search for escapes.
+func (e jwe) encodeInto(buffer []byte) ([]byte, error) {
 	const name = `"ciphertext":"` // in a string, the quotes would be escaped
 	ciphertext := e.Ciphertext
 	e.Ciphertext = nil
@@ -141,7 +141,7 @@ func (e jwe) encode() ([]byte, error) {
 	}
 	at := bytes.LastIndex(frame, []byte(name)) + len(name)
 	end := at + base64.RawURLEncoding.EncodedLen(len(ciphertext))
-	text := make([]byte, end, end+len(frame)-at)
+	text := slices.Grow(buffer[:0], end+len(frame)-at)[:end]
 	copy(text, frame[:at])
 	base64.RawURLEncoding.Encode(text[at:], ciphertext)
 	return append(text, frame[at:]...), nil

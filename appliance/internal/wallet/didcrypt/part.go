@@ -31,13 +31,20 @@ const PartsKeyBytes = 32
 // NewPartsKey returns a key for the raw parts of one message.
 func NewPartsKey() ContentKey { return random(PartsKeyBytes) }
 
-// SealRawPart is like SealPart for a recipient whose reader takes raw parts.
-func SealRawPart(piece []byte, key ContentKey, to did.Party) ([]byte, error) {
-	keys, err := usable(to.Agreement, nil)
+// RawSealer seals the parts of one message for a recipient whose reader takes raw parts.
+type RawSealer struct {
+	Key     ContentKey // from NewPartsKey
+	To      did.Party
+	buffers buffers
+}
+
+// Seal is like SealPart. The next call overwrites the envelope.
+func (s *RawSealer) Seal(piece []byte) ([]byte, error) {
+	keys, err := usable(s.To.Agreement, nil)
 	if err != nil {
 		return nil, err
 	}
-	envelope, _, err := encrypt(piece, header{Algorithm: anoncrypt, Cipher: gcm, Content: rawType, Part: []byte("true")}, nil, keys, key)
+	envelope, _, err := s.buffers.encrypt(piece, header{Algorithm: anoncrypt, Cipher: gcm, Content: rawType, Part: []byte("true")}, nil, keys, s.Key)
 	return envelope, err
 }
 

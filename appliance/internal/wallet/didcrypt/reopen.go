@@ -12,7 +12,7 @@ func Reopen(envelope []byte, key ContentKey) (Message, error) {
 	return parseMessage(content)
 }
 
-// ReopenRaw is like Reopen, and returns the plaintext. For an envelope of SealRawPart, that is the piece.
+// ReopenRaw is like Reopen, and returns the plaintext. For an envelope of a RawSealer, that is the piece.
 func ReopenRaw(envelope []byte, key ContentKey) ([]byte, error) {
 	e, err := decode[jwe](envelope, "the envelope")
 	if err != nil {

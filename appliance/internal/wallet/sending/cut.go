@@ -45,6 +45,7 @@ func (p *parcel) cut(ctx context.Context, u *outbox.Upload, partsKey didcrypt.Co
 	if p.isFirst && p.taker != nil && p.slot.HasRoomFor(p.partsBytes()) {
 		p.headStart.begin(ctx, &p.taker.flight, p.slot)
 	}
+	raw := didcrypt.RawSealer{Key: partsKey, To: p.party}
 	var done int64
 	var errRead error
 	err := p.slot.SaveParts(u, func(yield func([]byte, error) bool) {
@@ -55,7 +56,7 @@ func (p *parcel) cut(ctx context.Context, u *outbox.Upload, partsKey didcrypt.Co
 				switch number++; {
 				case err != nil:
 				case u.IsRaw:
-					envelope, err = didcrypt.SealRawPart(piece, partsKey, p.party)
+					envelope, err = raw.Seal(piece)
 				default:
 					envelope, err = didcrypt.SealPart(f.name, number, f.countParts(), piece, p.party)
 				}

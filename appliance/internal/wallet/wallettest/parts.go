@@ -33,10 +33,10 @@ func InParts(t testing.TB, to did.ID, name string, content []byte, size int) (pa
 // InRawParts is like InParts for parts whose plaintext is the piece itself.
 func InRawParts(t testing.TB, to did.ID, name string, content []byte, size int) (parts []string, file didcrypt.Attachment) {
 	t.Helper()
-	party, _ := to.Party() // without it, SealRawPart fails
+	party, _ := to.Party() // without it, Seal fails
 	file.Filename = name
 	for piece := range slices.Chunk(content, size) {
-		part, err := didcrypt.SealRawPart(piece, didcrypt.NewPartsKey(), party)
+		part, err := (&didcrypt.RawSealer{Key: didcrypt.NewPartsKey(), To: party}).Seal(piece)
 		if err != nil {
 			t.Fatal(err)
 		}
