@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/internal/tests/proxytest"
@@ -55,16 +56,21 @@ func TestAnUploadOutlastsAKillOfEitherSide(t *testing.T) {
 			args := []string{"send", string(s.ann.DID), "the video", "--attach", file, "--retry", "0"}
 
 			send := ben.command(args...)
-			started := make(chan struct{})
+			var isHeld atomic.Bool
 			s.after(12, func(w http.ResponseWriter, r *http.Request) {
 				s.passOn(httptest.NewRecorder(), r)
-				<-started
-				send.Process.Kill()
+				isHeld.Store(true)
+				<-r.Context().Done()
 			})
 			if err := send.Start(); err != nil {
 				t.Fatal(err)
 			}
-			close(started)
+			defer send.Process.Kill()
+			eventually(t, 5*time.Minute, func() (bool, string) { // on a slow machine, the parts go before the message is saved
+				listed := ben.must(t, "outbox")
+				return isHeld.Load() && strings.Contains(listed, " MB of "), listed
+			})
+			send.Process.Kill()
 			send.Wait()
 			if listed := ben.must(t, "outbox"); !strings.Contains(listed, "waiting") || !strings.Contains(listed, " MB of ") {
 				t.Errorf("after a kill the outbox lists %q, want a waiting upload of some parts", listed)
