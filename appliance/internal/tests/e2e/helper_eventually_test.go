@@ -22,19 +22,20 @@ func countDown(t testing.TB, limit time.Duration, work func() (left int, reason 
 	poll.CountDown(t, limit, work)
 }
 
-// output keeps the last 64 KiB that a process writes.
+// output keeps the first 4 KiB and the last 64 KiB that a process writes.
 type output struct {
-	mu   sync.Mutex // guards tail
-	tail []byte
+	mu   sync.Mutex // guards text
+	text []byte
 }
 
-// Write appends p and drops what exceeds 64 KiB.
+// Write appends p, and drops the middle of a long output.
 func (o *output) Write(p []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.tail = append(o.tail, p...)
-	if drop := len(o.tail) - 64<<10; drop > 0 {
-		o.tail = slices.Delete(o.tail, 0, drop)
+	const first, last = 4 << 10, 64 << 10
+	o.text = append(o.text, p...)
+	if len(o.text) > first+last {
+		o.text = slices.Delete(o.text, first, len(o.text)-last)
 	}
 	return len(p), nil
 }
@@ -43,5 +44,5 @@ func (o *output) Write(p []byte) (int, error) {
 func (o *output) String() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return "  | " + strings.ReplaceAll(strings.TrimSpace(string(o.tail)), "\n", "\n  | ")
+	return "  | " + strings.ReplaceAll(strings.TrimSpace(string(o.text)), "\n", "\n  | ")
 }
