@@ -21,7 +21,8 @@ var (
 	ErrNotHTTPS = errors.New(verdict.NotHTTPS)
 )
 
-// maxEndpoint is the length limit of an endpoint, in bytes.
+// maxEndpoint is the length limit of an endpoint, in bytes. An escape counts as the byte that it stands for, because the
+// normal form adds escapes, and must be valid too.
 const maxEndpoint = 2048
 
 // Endpoint is a normalized http or https URL from an untrusted client. The host is in
@@ -36,7 +37,7 @@ type Endpoint struct {
 // ParseEndpoint parses an endpoint. It returns ErrEndpoint if text is not
 // valid. It does not check that a request may be sent there.
 func ParseEndpoint(text string) (Endpoint, error) {
-	if len(text) > maxEndpoint {
+	if len(text)-2*strings.Count(text, "%") > maxEndpoint {
 		return Endpoint{}, notEndpoint(fmt.Sprintf("it is longer than %d bytes", maxEndpoint))
 	}
 	u, err := url.Parse(text)

@@ -43,7 +43,8 @@ func TestParseEndpointRejects(t *testing.T) {
 		"https://relay..example", "https://.relay.example", "https://relay.example..", "https://relay example", " https://relay.example", "https://relay.example\n",
 		"https://relay.%65xample", "https://foo%2Eonion", "https://foo\u3002onion", "https://foo.\uff4fnion", "https://münchen.example",
 		"https://relay.example\\@other.example", "https:\\\\relay.example", "https://relay.example/\r\nSET x", "https://[relay.example]", "https://[::1", "https://[fe80::1%25eth0]",
-		"https://" + strings.Repeat("a", 64) + ".example", "https://" + strings.Repeat("a.", 127) + "example", "https://relay.example/" + strings.Repeat("a", 2048),
+		"https://" + strings.Repeat("a", 64) + ".example", "https://" + strings.Repeat("a.", 127) + "example", "https://relay.example/" + strings.Repeat("%20", 2048), "https://relay.example/" + strings.Repeat("%", 4096),
+		"https://relay.example/" + strings.Repeat("a", 2048),
 		"http://relay.example", "http://127.0.0.1:6379", "http://relay.onion.example", "http://relayonion", "http://[::1]",
 	} {
 		e, err := safehttp.ParseEndpoint(text)
@@ -61,6 +62,7 @@ func FuzzEndpoint(f *testing.F) {
 	for _, seed := range []string{"https://relay.example:8443/didcomm/", "http://a.ONION.:80", "https://[::ffff:1.2.3.4]/", "https://a%2eb@c\\d?#", "https://0x7f.1", "https://h/%zz/../%2e"} {
 		f.Add(seed)
 	}
+	f.Add("https://relay.example/" + strings.Repeat("ä", 400))
 	name := regexp.MustCompile(`^[a-z0-9_-]+(\.[a-z0-9_-]+)*$`)
 	f.Fuzz(func(t *testing.T, text string) {
 		e, err := safehttp.ParseEndpoint(text)
