@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/json"
 	"encoding/json/jsontext"
@@ -8,7 +9,8 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"strings"
+
+	"github.com/holdmail/holdmail/appliance/internal/base/jsonstring"
 )
 
 // maxValue is the size limit, in bytes, of a value that is not an envelope.
@@ -26,10 +28,11 @@ var (
 type jsonReader struct {
 	in      limitedReader
 	decoder *jsontext.Decoder
+	quoted  bytes.Buffer // the last long string
 }
 
 func newJSONReader(in io.Reader) *jsonReader {
-	r := &jsonReader{in: limitedReader{in: in}}
+	r := &jsonReader{in: limitedReader{in: bufio.NewReaderSize(in, 16<<10)}}
 	// To reject duplicate names, the decoder would have to remember all of them.
 	r.decoder = jsontext.NewDecoder(&r.in, jsontext.AllowDuplicateNames(true))
 	return r
@@ -96,37 +99,29 @@ func (r *jsonReader) value(v any) error {
 	return nil
 }
 
-// longString reads a string of up to max bytes, as it is written. A longer one is ErrTooLong.
-func (r *jsonReader) longString(max int64) (string, error) {
+// longString reads a string of up to max bytes, as it is written. A longer one is ErrTooLong. The decoder gets only its quotes.
+func (r *jsonReader) longString(max int64) (text string, err error) {
 	r.limit(max)
-	if kind := r.decoder.PeekKind(); kind != jsontext.KindString && kind != jsontext.KindInvalid {
+	kind := r.decoder.PeekKind()
+	if kind != jsontext.KindString && kind != jsontext.KindInvalid {
 		return "", errSyntax
 	}
-	quoted, err := r.decoder.ReadValue()
+	if kind == jsontext.KindString {
+		err = r.in.takeString(&r.quoted)
+	}
+	if err == nil {
+		err = decodeError(r.decoder.SkipValue())
+	}
 	if errors.Is(err, errTooLong) {
 		return "", fmt.Errorf("%w: %d bytes", ErrTooLong, max)
 	}
 	if err != nil {
-		return "", decodeError(err)
+		return "", err
 	}
-	return unquote(quoted), nil
-}
-
-// unquote returns the text of a valid JSON string. Most envelopes have no other escapes than those of their quotes, and
-// then need no second pass byte by byte.
-func unquote(quoted []byte) string {
-	escaped, backslash := quoted[1:len(quoted)-1], []byte(`\`)
-	escapes := bytes.Count(escaped, backslash)
-	if escapes != bytes.Count(escaped, []byte(`\"`)) {
-		text, _ := jsontext.AppendUnquote(nil, quoted) // fails only for an invalid string
-		return string(text)
+	if text, err = jsonstring.Unquote(r.quoted.Bytes()); err != nil {
+		return "", errSyntax
 	}
-	var text strings.Builder
-	text.Grow(len(escaped) - escapes)
-	for piece := range bytes.SplitSeq(escaped, backslash) {
-		text.Write(piece)
-	}
-	return text.String()
+	return text, nil
 }
 
 func (r *jsonReader) skip() error {
@@ -175,18 +170,58 @@ func decodeError(err error) error {
 	}
 }
 
-// limitedReader reads up to left bytes. Any more is errTooLong.
+// limitedReader reads up to left bytes. Any more is errTooLong. Each read ends with the first quote, so a decoder that has seen
+// the start of a string has none of its text.
 type limitedReader struct {
-	in   io.Reader
+	in   *bufio.Reader
 	left int64
+}
+
+// peek returns the next bytes without consuming them.
+func (l *limitedReader) peek() ([]byte, error) {
+	if l.left <= 0 {
+		return nil, errTooLong
+	}
+	if _, err := l.in.Peek(1); err != nil {
+		return nil, err
+	}
+	next, err := l.in.Peek(int(min(int64(l.in.Buffered()), l.left)))
+	if i := bytes.IndexByte(next, '"'); i >= 0 {
+		next = next[:i+1]
+	}
+	return next, err
+}
+
+func (l *limitedReader) consume(bytes int) {
+	_, _ = l.in.Discard(bytes) // they are buffered
+	l.left -= int64(bytes)
 }
 
 // Read implements io.Reader.
 func (l *limitedReader) Read(p []byte) (int, error) {
-	if l.left <= 0 {
-		return 0, errTooLong
-	}
-	n, err := l.in.Read(p[:min(int64(len(p)), l.left)])
-	l.left -= int64(n)
+	next, err := l.peek()
+	n := copy(p, next)
+	l.consume(n)
 	return n, err
+}
+
+// takeString sets quoted to the JSON string whose first quote was just read, and leaves its last quote to be read.
+func (l *limitedReader) takeString(quoted *bytes.Buffer) error {
+	quoted.Reset()
+	quoted.WriteByte('"')
+	for {
+		next, err := l.peek()
+		if err == io.EOF {
+			return errCut
+		}
+		if err != nil {
+			return err
+		}
+		quoted.Write(next)
+		if jsonstring.IsWhole(quoted.Bytes()) {
+			l.consume(len(next) - 1)
+			return nil
+		}
+		l.consume(len(next))
+	}
 }

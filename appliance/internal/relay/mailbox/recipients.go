@@ -3,16 +3,15 @@ package mailbox
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/binary"
 	"encoding/json"
 	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"unicode/utf8"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/base/jsonstring"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
 )
@@ -349,42 +348,11 @@ func isBase64Object(text []byte) bool {
 	return err == io.EOF
 }
 
-// maxParsedBytes is the most that withShortCiphertext copies.
-const maxParsedBytes = 8 << 10
-
-// withShortCiphertext returns an envelope that the parser judges as it does packed. If nearly all of packed is a ciphertext without
-// escapes, the result has only the first byte of that, because the decoder reads a string byte by byte.
-//
-// In valid JSON the text found is the end of a name. Whichever that is, the parser only asks if its value is empty.
+// withShortCiphertext returns an envelope that the parser judges as it does packed. Whichever member Shorten finds, the parser only
+// asks if its value is empty.
 func withShortCiphertext(packed []byte) []byte {
-	if len(packed) <= maxParsedBytes {
-		return packed
-	}
-	_, rest, _ := bytes.Cut(packed[:maxParsedBytes], []byte(`"ciphertext":`))
-	rest, ok := bytes.CutPrefix(bytes.TrimLeft(rest, " "), []byte(`"`))
-	if !ok {
-		return packed
-	}
-	start := maxParsedBytes - len(rest)
-	length := bytes.IndexByte(packed[start:], '"')
-	if length < 1 || len(packed)-length > maxParsedBytes || !NeedsNoEscape(packed[start:start+length]) {
-		return packed
-	}
-	return slices.Concat(packed[:start+1], packed[start+length:])
-}
-
-// NeedsNoEscape reports whether text has neither backslashes nor control characters. It looks at eight bytes at a time.
-func NeedsNoEscape(text []byte) bool {
-	const each = 0x0101010101010101
-	if bytes.IndexByte(text, '\\') >= 0 {
-		return false
-	}
-	var below uint64
-	for ; len(text) >= 8; text = text[8:] {
-		word := binary.LittleEndian.Uint64(text)
-		below |= (word - each*' ') &^ word // sets the highest bit of the first byte that is below a space
-	}
-	return below&(each*0x80) == 0 && !slices.ContainsFunc(text, func(b byte) bool { return b < ' ' })
+	short, _, _ := jsonstring.Shorten(packed, "ciphertext")
+	return short
 }
 
 // maxVersion1HeaderBytes is the length of the longest protected header that isVersion1 decodes, in bytes.

@@ -2,7 +2,6 @@ package mailbox
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -11,27 +10,13 @@ const longEnvelope = `{"protected":"e30","ciphertext":"…","recipients":[{"head
 
 // lengthened replaces each … with a text that is too long to be copied.
 func lengthened(text string) []byte {
-	return []byte(strings.ReplaceAll(text, "…", strings.Repeat("A", maxParsedBytes)))
+	return []byte(strings.ReplaceAll(text, "…", strings.Repeat("A", 8<<10)))
 }
 
 func TestALongCiphertextIsNotParsed(t *testing.T) {
 	for _, text := range []string{longEnvelope, strings.Replace(longEnvelope, `:"…`, `: "…`, 1)} {
 		if got, want := string(withShortCiphertext(lengthened(text))), strings.Replace(text, "…", "A", 1); got != want {
 			t.Errorf("shortened to %.200s, want %s", got, want)
-		}
-	}
-}
-
-func TestPlainTextHasNoByteThatJSONTreatsApart(t *testing.T) {
-	for b := range 256 {
-		for at := range 19 {
-			for _, filler := range []byte{' ', 'A', 0x80, 0xff} {
-				text := slices.Repeat([]byte{filler}, 19)
-				text[at] = byte(b)
-				if got, want := NeedsNoEscape(text), b >= ' ' && b != '\\'; got != want {
-					t.Fatalf("isPlain(%q) = %v, want %v", text, got, want)
-				}
-			}
 		}
 	}
 }

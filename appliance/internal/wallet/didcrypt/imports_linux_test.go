@@ -46,7 +46,7 @@ func TestPackDoesNoIO(t *testing.T) {
 		switch {
 		case p == "io": // It has only the interfaces by which a caller hands over an envelope.
 		case slices.Contains([]string{"os", "net", "io", "log", "syscall"}, first),
-			strings.HasPrefix(p, module) && p != module+"appliance/did",
+			strings.HasPrefix(p, module) && p != module+"appliance/did" && p != module+"appliance/internal/base/jsonstring",
 			strings.Contains(p, "go-jose") && !strings.HasSuffix(p, "/cipher"):
 			t.Errorf("pack imports %s", p)
 		}

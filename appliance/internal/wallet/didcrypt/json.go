@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/segmentio/asm/base64"
+
+	"github.com/holdmail/holdmail/appliance/internal/base/jsonstring"
 )
 
 // Anyone can write an envelope.
@@ -38,6 +40,30 @@ func decode[T any](text []byte, what string) (value T, err error) {
 		return value, because(ErrMalformed, what+" is not valid JSON")
 	}
 	return value, because(ErrMalformed, what+" has a member of the wrong form")
+}
+
+// decodeEnvelope is decode for an envelope. It is quicker if the ciphertext is long.
+func decodeEnvelope(envelope []byte) (jwe, error) {
+	if short, text, start := jsonstring.Shorten(envelope, "ciphertext"); text != nil {
+		e, err := decode[struct {
+			jwe
+			End endOffset `json:"ciphertext"`
+		}](short, "the envelope")
+		isCiphertext := int(e.End) == start+len(`A"`) // and no other member of a like name
+		if err == nil && isCiphertext && e.Ciphertext.UnmarshalText(text) == nil {
+			return e.jwe, nil
+		}
+	}
+	return decode[jwe](envelope, "the envelope")
+}
+
+// endOffset is where a value ends in its JSON.
+type endOffset int64
+
+func (o *endOffset) UnmarshalJSONFrom(in *jsontext.Decoder) error {
+	err := in.SkipValue()
+	*o = endOffset(in.InputOffset())
+	return err
 }
 
 // encode writes JSON, in which it replaces invalid Unicode.

@@ -72,7 +72,7 @@ func Open(envelope []byte, secrets []Secret, lookup Lookup) (Opened, error) {
 
 // open opens an envelope with one of the allowed algorithms, and all that is in it.
 func (o *opener) open(envelope []byte, allowed []string) error {
-	e, err := decode[jwe](envelope, "the envelope")
+	e, err := decodeEnvelope(envelope)
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ func Reopen(envelope []byte, key ContentKey) (Message, error) {
 
 // ReopenRaw is like Reopen, and returns the plaintext. For an envelope of a RawSealer, that is the piece.
 func ReopenRaw(envelope []byte, key ContentKey) ([]byte, error) {
-	e, err := decode[jwe](envelope, "the envelope")
+	e, err := decodeEnvelope(envelope)
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/base/jsonstring"
 	"github.com/holdmail/holdmail/appliance/internal/base/ownstack"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
 	"github.com/holdmail/holdmail/appliance/internal/relay/auth"
@@ -349,7 +350,7 @@ const hex = "0123456789abcdef"
 // the characters that RFC 8259 §7 requires. They are single bytes, so the text can be
 // split anywhere.
 func writeEscaped(out *bufio.Writer, text []byte) error {
-	if bytes.IndexByte(text, '"') < 0 && mailbox.NeedsNoEscape(text) { // as most of a ciphertext
+	if bytes.IndexByte(text, '"') < 0 && jsonstring.NeedsNoEscape(text) { // as most of a ciphertext
 		_, err := out.Write(text)
 		return err
 	}
