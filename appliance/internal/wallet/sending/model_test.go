@@ -224,7 +224,8 @@ func (h *history) sendIt() {
 	s := h.Send
 	s.NoOutbox = rapid.IntRange(0, 3).Draw(h.rt, "flag") == 3
 	if e, _ := h.open(); !e.IsViable() {
-		h.letter, h.isHarmed, h.isDamaged = nil, false, false
+		stays := s.NoOutbox && e.IsTooLate() // the command gives it up, and saves no other letter
+		h.letter, h.isHarmed, h.isDamaged = nil, stays, stays && h.isDamaged
 	}
 	isKilled, err := h.run(h.drawTroubles(), func(ctx context.Context) error { return s.sendDraft(ctx, h.draft) })
 	h.check(err == nil && !isKilled)
