@@ -20,7 +20,7 @@ const claimedFile = "claimed"
 // claimedIDs is the content of claimedFile. The zero value has read none of it.
 type claimedIDs struct {
 	has  map[string]bool
-	read int64 // bytes
+	file growingFile
 }
 
 // update reads what has been added to the file, which may be missing.
@@ -28,20 +28,31 @@ func (c *claimedIDs) update(in Inbox) error {
 	if c.has == nil {
 		c.has = map[string]bool{}
 	}
-	f, err := durable.OpenFile(in.path(claimedFile), os.O_RDONLY, 0)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	added, err := io.ReadAll(io.NewSectionReader(f, c.read, math.MaxInt64-c.read))
-	for id := range strings.FieldsSeq(string(added)) {
+	added, err := c.file.added(in.path(claimedFile))
+	for id := range strings.FieldsSeq(added) {
 		c.has[id] = true
 	}
-	c.read += int64(max(0, bytes.LastIndexByte(added, '\n'))) // another process may still be writing the last line
 	return err
+}
+
+// growingFile reads a file to which lines are only added.
+type growingFile struct {
+	read int64 // bytes
+}
+
+// added returns the last line of the previous call and all that follows it. A missing file is empty.
+func (g *growingFile) added(path string) (string, error) {
+	f, err := durable.OpenFile(path, os.O_RDONLY, 0)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	added, err := io.ReadAll(io.NewSectionReader(f, g.read, math.MaxInt64-g.read))
+	g.read += int64(max(0, bytes.LastIndexByte(added, '\n'))) // another process may still be writing the last line
+	return string(added), err
 }
 
 // add adds to the file the parts that it lacks.

@@ -19,10 +19,13 @@ import (
 // ErrNotDeleted explains ErrBusy to a user who wants to delete.
 var ErrNotDeleted = errors.New("nothing is deleted, because a read is still printing: stop it, and delete again")
 
+// LinksOf returns the argument of Claim for an entry, and whether its envelope opens.
+type LinksOf func(Entry) (files [][]didcrypt.PartLink, opens bool)
+
 // Delete removes entries with their parts, their words in the index and their attachments in files/, and returns how many are gone.
-// A new entry first gets a number. The numbers are never used again, and a copy does not bring the entries back. linksOf returns the
-// argument of Claim for an entry. Delete works on a full disk. It returns ErrBusy if another process shows entries for long.
-func (in Inbox) Delete(ctx context.Context, entries []Entry, linksOf func(Entry) [][]didcrypt.PartLink) (deleted int, err error) {
+// A new entry first gets a number. The numbers are never used again, and a copy does not bring the entries back. Delete works on a
+// full disk. It returns ErrBusy if another process shows entries for long.
+func (in Inbox) Delete(ctx context.Context, entries []Entry, linksOf LinksOf) (deleted int, err error) {
 	if len(entries) == 0 {
 		return 0, nil
 	}
@@ -43,14 +46,24 @@ func (in Inbox) Delete(ctx context.Context, entries []Entry, linksOf func(Entry)
 }
 
 // delete is Delete for a caller that has the lock.
-func (in Inbox) delete(ctx context.Context, entries []Entry, linksOf func(Entry) [][]didcrypt.PartLink) (deleted int, err error) {
+func (in Inbox) delete(ctx context.Context, entries []Entry, linksOf LinksOf) (deleted int, err error) {
 	removeUnfinishedIn(in.path(filesFolder))
 	isChosen, gone, parts, claims := OneOf(entries), map[string]bool{}, partSet{}, in.Claims()
+	var whole []string
+	defer func() { in.note(wholeFile, whole...) }() // by then, a full disk has room
 	removeFiles := func(e Entry) error {
 		if err := in.removeFilesOf(e); err != nil {
 			return err
 		}
-		return claims.removeParts(e, linksOf(e), parts)
+		files, opens := linksOf(e)
+		held, err := claims.partsOrLoose(e, files)
+		if err != nil {
+			return err
+		}
+		if opens && hasAllParts(e, files, held) {
+			whole = append(whole, e.ID)
+		}
+		return in.removeParts(e, held, parts)
 	}
 	if err := in.rememberOrEmpty(isChosen, removeFiles); err != nil {
 		return 0, err
@@ -118,22 +131,35 @@ func (in Inbox) rememberOrEmpty(isChosen func(Entry) bool, removeFiles func(Entr
 	return nil
 }
 
-// removeParts removes the parts of a letter, and those that it could claim. It adds them to removed. It needs no free space.
-func (c *Claims) removeParts(letter Entry, files [][]didcrypt.PartLink, removed partSet) error {
+// partsOrLoose returns the parts of a letter, and those that it could claim. It needs no free space.
+func (c *Claims) partsOrLoose(letter Entry, files [][]didcrypt.PartLink) (partSet, error) {
 	parts := c.inbox.heldBy(letter)
-	if len(files) > 0 {
-		found, err := c.unclaimed(idsWithout(idsOf(files), nil))
-		if err != nil {
-			return err
+	if len(files) == 0 {
+		return parts, nil
+	}
+	found, err := c.unclaimed(idsWithout(idsOf(files), nil))
+	maps.Copy(parts, found)
+	return parts, err
+}
+
+// hasAllParts reports whether parts has all that a letter links to. It checks their content only for a repeat, whose original
+// may well come later, because that takes as long as reading them.
+func hasAllParts(letter Entry, files [][]didcrypt.PartLink, parts partSet) bool {
+	ids := idsWithout(idsOf(files), nil)
+	isRepeat := len(ids) > 0 && originalOf(letter) != ""
+	for id := range ids {
+		if part, ok := parts[id]; !ok || isRepeat && !isIntact(id, part) {
+			return false
 		}
-		maps.Copy(parts, found)
 	}
-	if len(idsWithout(idsOf(files), parts)) > 0 { // another envelope of its message may still bring the files
-		c.inbox.noteRepeated(letter.ID)
-	}
+	return true
+}
+
+// removeParts removes parts of a letter and their folder, and adds them to removed.
+func (in Inbox) removeParts(letter Entry, parts, removed partSet) error {
 	for id, part := range parts {
 		if part.Number > 0 {
-			if err := owned.RemoveAll(c.inbox.FilesOf(part)); err != nil {
+			if err := owned.RemoveAll(in.FilesOf(part)); err != nil {
 				return err
 			}
 		}
@@ -142,7 +168,7 @@ func (c *Claims) removeParts(letter Entry, files [][]didcrypt.PartLink, removed 
 		}
 		removed[id] = part
 	}
-	return owned.RemoveAll(c.inbox.partsOf(letter))
+	return owned.RemoveAll(in.partsOf(letter))
 }
 
 // recordDurably returns nil once recordFile is on the disk, with the chosen entries of seen/.

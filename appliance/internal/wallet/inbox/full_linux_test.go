@@ -89,11 +89,11 @@ func TestDeleteOnAFullDiskFindsThePartsBeforeItEmptiesTheirLetter(t *testing.T) 
 	save(t, in, parts[0], "letter")
 	entries, errNew := in.NewExcept(nil)
 	disktest.Fill(t, string(in))
-	_, errDelete := in.Delete(t.Context(), entries, func(e inbox.Entry) [][]didcrypt.PartLink {
+	_, errDelete := in.Delete(t.Context(), entries, func(e inbox.Entry) ([][]didcrypt.PartLink, bool) {
 		if envelope, _ := os.ReadFile(e.Path); len(envelope) == 0 {
-			return nil
+			return nil, false
 		}
-		return [][]didcrypt.PartLink{file.Parts()}
+		return [][]didcrypt.PartLink{file.Parts()}, true
 	})
 	loose, errLoose := in.Loose()
 	if err := errors.Join(errNew, errDelete, errLoose); err != nil || len(loose) > 0 {

@@ -168,4 +168,4 @@ func TestAnEntryWithoutAWholeArrivalHasTheTimeOfItsFile(t *testing.T) {
 	}
 }
 
-func noLinks(inbox.Entry) [][]didcrypt.PartLink { return nil }
+func noLinks(inbox.Entry) ([][]didcrypt.PartLink, bool) { return nil, true }

@@ -28,10 +28,10 @@ func TestNoShardOutlastsADeletion(t *testing.T) {
 	keep()
 	in.Prune()
 	wantShard("at first", true)
-	_, err = in.Delete(t.Context(), seen, func(inbox.Entry) [][]didcrypt.PartLink {
+	_, err = in.Delete(t.Context(), seen, func(inbox.Entry) ([][]didcrypt.PartLink, bool) {
 		wantShard("before the envelope goes", false)
 		keep()
-		return nil
+		return nil, true
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -3,11 +3,14 @@ package inbox
 import (
 	"bufio"
 	"cmp"
+	"crypto/sha256"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
@@ -19,9 +22,11 @@ const (
 	// repeatsFolder has the envelopes that name an earlier one with the same message, and those that a kept repeat has
 	// named, until SortOutRepeats.
 	repeatsFolder = "repeats"
-	// repeatedFile has a line "ORIGINAL DIGEST ID" for each repeat that has become an entry, and a line "ID" for each entry
-	// that was deleted while it lacked parts. It thus has at most two short lines for each line of recordFile.
+	// repeatedFile has a line "ORIGINAL DIGEST ID" for each repeat that has become an entry.
 	repeatedFile = "repeated"
+	// wholeFile has the id of each entry that was whole when it was deleted. Like repeatedFile, it has at most a line for each
+	// of recordFile. If a line of either is missing, a message is at worst shown twice.
+	wholeFile = "deleted-whole"
 )
 
 // Repeat is what an envelope in repeatsFolder opens to.
@@ -46,16 +51,21 @@ func (in Inbox) SortOutRepeats(open func(Entry) Repeat, isWhole func(Entry) bool
 	if err := cmp.Or(err, owned.MakeFolder(in.path(newFolder))); err != nil {
 		return err
 	}
-	known := in.repeated()
+	var known keptRepeats
+	known.update(in)
+	wasWhole := sync.OnceValue(in.deletedWhole)
 	standsIn := func(id string, suffices func(Entry) bool) bool {
 		e, ok := entries[id]
-		return ok && !known.lacked[id] && (e.IsEmptied() || suffices(e))
+		if ok && e.IsEmptied() {
+			return wasWhole()[id]
+		}
+		return ok && suffices(e)
 	}
 	var claimed claimedIDs
 	for _, e := range repeats {
 		r, original, path := open(e), cmp.Or(originalOf(e), e.ID), e.Path
 		_, isCopy := entries[e.ID] // it shares its parts with that entry, and ShowNew drops it
-		if !isCopy && (standsIn(original, isWhole) || standsIn(known.kept[original][r.Digest], r.IsIn)) {
+		if !isCopy && (standsIn(original, isWhole) || standsIn(known.ids[original][r.Digest], r.IsIn)) {
 			if err = durable.Remove(path); err == nil {
 				parts := partSet{}
 				for _, id := range r.Parts {
@@ -68,7 +78,7 @@ func (in Inbox) SortOutRepeats(open func(Entry) Repeat, isWhole func(Entry) bool
 			entries[e.ID], err = e, durable.Rename(path, e.Path)
 			if err == nil && !isCopy && original != e.ID && r.Digest != "" {
 				known.add(original, r.Digest, e.ID)
-				in.noteRepeated(original, r.Digest, e.ID)
+				in.note(repeatedFile, original+" "+r.Digest+" "+e.ID)
 			}
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // another process may have sorted it
@@ -78,41 +88,64 @@ func (in Inbox) SortOutRepeats(open func(Entry) Repeat, isWhole func(Entry) bool
 	return in.syncNames()
 }
 
-// repeated is the content of repeatedFile.
-type repeated struct {
-	kept   map[string]map[string]string // the id of the last repeat, by its original and its digest
-	lacked map[string]bool              // the ids of the entries that were deleted while they lacked parts
+// keptRepeats is the content of repeatedFile. The zero value has read none of it.
+type keptRepeats struct {
+	ids  map[string]map[string]string // the id of the last repeat, by its original and its digest
+	file growingFile
 }
 
-func (r repeated) add(original, digest, id string) {
-	if r.kept[original] == nil {
-		r.kept[original] = map[string]string{}
+func (r *keptRepeats) add(original, digest, id string) {
+	if r.ids == nil {
+		r.ids = map[string]map[string]string{}
 	}
-	r.kept[original][digest] = id
+	if r.ids[original] == nil {
+		r.ids[original] = map[string]string{}
+	}
+	r.ids[original][digest] = id
 }
 
-// repeated reads repeatedFile.
-func (in Inbox) repeated() repeated {
-	r := repeated{map[string]map[string]string{}, map[string]bool{}}
-	text, _ := os.ReadFile(in.path(repeatedFile)) // most inboxes lack it
-	for line := range strings.Lines(string(text)) {
-		switch fields := strings.Fields(line); len(fields) {
-		case 1:
-			r.lacked[fields[0]] = true
-		case 3:
+// update reads what has been added to the file, as far as it can.
+func (r *keptRepeats) update(in Inbox) {
+	added, _ := r.file.added(in.path(repeatedFile))
+	for line := range strings.Lines(added) {
+		if fields := strings.Fields(line); len(fields) == 3 {
 			r.add(fields[0], fields[1], fields[2])
 		}
 	}
-	return r
 }
 
-// noteRepeated adds a line to repeatedFile, as far as it can: a full disk must stop neither reading nor deleting.
-func (in Inbox) noteRepeated(fields ...string) {
-	if f, err := owned.OpenFile(in.path(repeatedFile), os.O_WRONLY|os.O_APPEND); err == nil {
-		f.WriteString("\n" + strings.Join(fields, " ")) // a full disk may have cut the line before
+// deletedWhole reads wholeFile, as far as it can.
+func (in Inbox) deletedWhole() map[string]bool {
+	text, _ := os.ReadFile(in.path(wholeFile))
+	ids := map[string]bool{}
+	for id := range strings.FieldsSeq(string(text)) {
+		ids[id] = true
+	}
+	return ids
+}
+
+// note adds lines to a file, as far as it can: a full disk must stop neither reading nor deleting.
+func (in Inbox) note(file string, lines ...string) {
+	if len(lines) == 0 {
+		return
+	}
+	if f, err := owned.OpenFile(in.path(file), os.O_WRONLY|os.O_APPEND); err == nil {
+		f.WriteString("\n" + strings.Join(lines, "\n")) // a full disk may have cut the line before
 		f.Sync()
 		f.Close()
 	}
+}
+
+// isIntact reports whether the file of an entry still has the content that its id was made from.
+func isIntact(id string, e Entry) bool {
+	f, err := durable.OpenFile(e.Path, os.O_RDONLY, 0)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	hash := sha256.New()
+	_, err = io.Copy(hash, f)
+	return err == nil && idOfDigest([sha256.Size]byte(hash.Sum(nil))) == id
 }
 
 // HasRepeats reports whether SortOutRepeats has work.

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
 )
 
@@ -48,7 +47,7 @@ func TestTheAddressesOfAnOwnerShareOneSequenceOfNumbers(t *testing.T) {
 	wantNumbers(t, numbered(t, in[0], "c"), 3)
 	wantNumbers(t, numbered(t, in[2], "d"), 4)
 	seen, _ := in[2].Seen()
-	if n, err := in[2].Delete(t.Context(), seen, func(inbox.Entry) [][]didcrypt.PartLink { return nil }); n != 1 || err != nil {
+	if n, err := in[2].Delete(t.Context(), seen, noLinks); n != 1 || err != nil {
 		t.Fatalf("deleted %d with %v, want 1", n, err)
 	}
 	wantNumbers(t, numbered(t, in[1]+inbox.Inbox(filepath.Separator), "e"), 5)

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/google/uuid"
@@ -39,6 +38,7 @@ type Store struct {
 	shown   record          // as it was at the first message
 	added   map[string]bool // ids; nil before the first message
 	claimed claimedIDs      // as it was at the last part
+	repeats keptRepeats     // as it was at the last batch
 	parts   map[string]bool // the ids of the parts that have come
 	folders map[string]bool // those other than new/ for which an envelope has come
 	used    bool
@@ -165,9 +165,10 @@ func (s *Store) writeBatch() error {
 // divertOriginals leaves to SortOutRepeats each envelope of the batch that a kept repeat has named. It runs just before the
 // write, because another relay may bring that repeat during this pickup.
 func (s *Store) divertOriginals() {
-	known, fresh := sync.OnceValue(s.inbox.repeated), s.inbox.path(newFolder)
+	s.repeats.update(s.inbox)
+	fresh := s.inbox.path(newFolder)
 	for i := range s.batch {
-		if p := &s.batch[i]; p.folder == fresh && known().kept[p.id] != nil {
+		if p := &s.batch[i]; p.folder == fresh && s.repeats.ids[p.id] != nil {
 			p.folder = s.inbox.path(repeatsFolder)
 			s.folders[p.folder] = true
 		}

@@ -145,7 +145,8 @@ func (o *Opener) Claim(e inbox.Entry) (isLinkless bool, err error) {
 
 // Delete is Inbox.Delete with the parts that the letters link to.
 func (o *Opener) Delete(ctx context.Context, entries []inbox.Entry) (deleted int, err error) {
-	return o.Inbox.Delete(ctx, entries, func(e inbox.Entry) [][]didcrypt.PartLink {
-		return linksIn(o.skim(e).opened.Message.Attachments) // the parts of a letter that does not open expire as loose parts
+	return o.Inbox.Delete(ctx, entries, func(e inbox.Entry) ([][]didcrypt.PartLink, bool) {
+		r := o.skim(e)
+		return linksIn(r.opened.Message.Attachments), r.opens() // the parts of a letter that does not open expire as loose parts
 	})
 }

@@ -1,7 +1,6 @@
 package letter
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"fmt"
 
@@ -13,12 +12,19 @@ import (
 
 // SortOutRepeats is Inbox.SortOutRepeats.
 func (o *Opener) SortOutRepeats() error {
+	checked := map[string]joined{} // a stranger may send many repeats of one large message
+	contentOf := func(e inbox.Entry) joined {
+		if _, ok := checked[e.ID]; !ok {
+			checked[e.ID] = o.contentOf(e)
+		}
+		return checked[e.ID]
+	}
 	open := func(e inbox.Entry) inbox.Repeat {
 		opened := o.read(e).opened
 		files := opened.Message.Attachments
-		return inbox.Repeat{Digest: digestOf(opened), Parts: inbox.PartIDs(linksIn(files)), IsIn: func(kept inbox.Entry) bool { return o.isWhole(kept, files) }}
+		return inbox.Repeat{Digest: digestOf(opened), Parts: inbox.PartIDs(linksIn(files)), IsIn: func(kept inbox.Entry) bool { return contentOf(kept).has(files) }}
 	}
-	return o.Inbox.SortOutRepeats(open, func(e inbox.Entry) bool { return o.isWhole(e, nil) })
+	return o.Inbox.SortOutRepeats(open, func(e inbox.Entry) bool { return contentOf(e).isWhole })
 }
 
 // digestOf returns a digest of what all envelopes of a message share, whether its files are inside or in parts. Only the
@@ -39,26 +45,35 @@ func digestOf(opened didcrypt.Opened) string {
 	return fmt.Sprintf("%x", hash.Sum(nil))
 }
 
-// isWhole reports whether an entry opens, and has all its parts. Those must also join to the content of each of files that has
-// one. A letter that only needs the key of its sender counts as whole.
-func (o *Opener) isWhole(e inbox.Entry, files []didcrypt.Attachment) bool {
-	r := o.skim(e)
-	parts, _ := o.claim(e, r.opened.Message.Attachments) // after an error, some are missing
-	for _, p := range parts {
-		if p.checkPresent(false) != nil {
-			return false
-		}
-	}
-	for i, f := range files {
-		if len(f.Content) > 0 && (parts[i] == nil || !parts[i].equals(f.Content)) {
-			return false
-		}
-	}
-	return r.Error == "" || r.Claimed != ""
+// joined is what an entry's parts join to.
+type joined struct {
+	isWhole bool                      // the entry opens, and has all its parts undamaged
+	digests map[int][sha256.Size]byte // of the attachments in parts, by their index
 }
 
-func (p *Parts) equals(content []byte) bool {
-	hash, want := sha256.New(), sha256.Sum256(content)
-	_, err := p.WriteTo(hash)
-	return err == nil && bytes.Equal(hash.Sum(nil), want[:])
+func (o *Opener) contentOf(e inbox.Entry) joined {
+	r := o.skim(e)
+	parts, _ := o.claim(e, r.opened.Message.Attachments) // after an error, some are missing
+	c := joined{r.opens(), map[int][sha256.Size]byte{}}
+	for i, p := range parts {
+		hash := sha256.New()
+		if _, err := p.WriteTo(hash); err != nil {
+			return joined{}
+		}
+		c.digests[i] = [sha256.Size]byte(hash.Sum(nil))
+	}
+	return c
 }
+
+// has reports whether c is whole, and has each of files that is not in parts itself.
+func (c joined) has(files []didcrypt.Attachment) bool {
+	for i, f := range files {
+		if len(f.Content) > 0 && c.digests[i] != sha256.Sum256(f.Content) {
+			return false
+		}
+	}
+	return c.isWhole
+}
+
+// opens reports whether the envelope opens, or only needs the key of its sender.
+func (r reading) opens() bool { return r.Error == "" || r.Claimed != "" }

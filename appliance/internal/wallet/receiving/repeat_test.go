@@ -166,14 +166,38 @@ func TestAnEnvelopeIsNotDroppedForOneThatLacksAPart(t *testing.T) {
 	}
 }
 
-func TestAnOriginalIsNotDroppedForADamagedRepeat(t *testing.T) {
-	for _, pattern := range []string{"seen/*", "senders/*.parts/*-*"} {
+func TestAnEnvelopeIsNotDroppedForADamagedOne(t *testing.T) {
+	for _, tt := range []struct {
+		forms, order string
+		deletes      bool
+	}{{"wr", "rw", false}, {"wr", "rw", true}, {"rp", "pr", false}, {"rp", "pr", true}, {"rp", "rp", false}, {"wrp", "pr", false}, {"wrp", "rp", true}} {
+		for _, pattern := range []string{"seen/*", "senders/*.parts/*-*"} {
+			t.Run(fmt.Sprint(tt, pattern), func(t *testing.T) {
+				r := newReader(t)
+				chain := r.chain(nil, tt.forms)
+				r.save(chain[rune(tt.order[0])].all()...)
+				r.wantFiles(t, "", "#1 "+scan)
+				must(t, os.WriteFile(r.files(pattern)[0], []byte("damaged"), 0o600))
+				if tt.deletes {
+					r.delete(t, 1)
+				}
+				r.save(chain[rune(tt.order[1])].all()...)
+				r.wantFiles(t, "", "#2 "+scan)
+			})
+		}
+	}
+}
+
+// A full disk may keep Delete from writing its note, and release 12 writes none.
+func TestAnEnvelopeIsNotDroppedForOneThatWasDeletedWithoutANote(t *testing.T) {
+	for _, order := range []string{"wr", "rw"} {
 		r := newReader(t)
 		chain := r.chain(nil, "wr")
-		r.save(chain['r'].all()...)
+		r.save(chain[rune(order[0])].all()...)
 		r.wantFiles(t, "", "#1 "+scan)
-		must(t, os.WriteFile(r.files(pattern)[0], []byte("damaged"), 0o600))
-		r.save(chain['w'].letter)
+		r.delete(t, 1)
+		must(t, os.Remove(r.files("deleted-whole")[0]))
+		r.save(chain[rune(order[1])].all()...)
 		r.wantFiles(t, "", "#2 "+scan)
 	}
 }

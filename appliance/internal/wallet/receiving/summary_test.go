@@ -116,7 +116,7 @@ func TestAMessageThatIsDeletedMeanwhileGetsNoSummary(t *testing.T) {
 	must(t, err)
 	mail.KeepSummary(seen[0], []byte("early"))
 	r.wantSummaries(1)
-	_, err = mail.Delete(t.Context(), seen, func(inbox.Entry) [][]didcrypt.PartLink { return nil })
+	_, err = mail.Delete(t.Context(), seen, func(inbox.Entry) ([][]didcrypt.PartLink, bool) { return nil, true })
 	must(t, err)
 	r.wantSummaries(0)
 	mail.KeepSummary(seen[0], []byte("late"))
