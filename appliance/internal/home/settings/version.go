@@ -15,7 +15,7 @@ import (
 func (s *Settings) SetVersion(v cli.Version) { s.version = v }
 
 // ExactVersion returns the version that pull and the other commands compare. Builds from different code can share
-// a version such as "(devel)", so that one gets the checksum of the program's file, if the file can be read.
+// a version such as "(devel)", so that one gets a checksum of the program's file, if the file can be read.
 func (s Settings) ExactVersion() string {
 	v := string(s.version)
 	if v != "(devel)" && v != "unknown" && !strings.HasSuffix(v, "+dirty") {
@@ -28,6 +28,9 @@ func (s Settings) ExactVersion() string {
 	return fmt.Sprintf("%s, build %08x", v, sum)
 }
 
+// headBytes is the start of a program that tells it from others: it has the build ID, which the linker derives from all the rest.
+const headBytes = 64 << 10
+
 var programChecksum = sync.OnceValues(func() (uint32, error) {
 	path, err := os.Executable()
 	if err != nil {
@@ -39,6 +42,6 @@ var programChecksum = sync.OnceValues(func() (uint32, error) {
 	}
 	defer f.Close()
 	sum := crc32.NewIEEE()
-	_, err = io.Copy(sum, f)
+	_, err = io.Copy(sum, io.LimitReader(f, headBytes))
 	return sum.Sum32(), err
 })
