@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
@@ -172,22 +173,24 @@ func (p *Pull) postpone(q *targetQueue, d *pending, t *journal.Target, answer we
 // logResult logs what went wrong, and shows it in the status.
 func (p *Pull) logResult(q *targetQueue, d *pending, t journal.Target, err error) {
 	p.reached(q)
-	cause, _, _ := strings.Cut(t.Error, "?") // a redirect may repeat the query of the sender
-	log := p.Log.With("id", d.entry.ID, "hook", d.entry.Hook, "status", t.Status, "cause", cause)
+	log := func() *slog.Logger {
+		cause, _, _ := strings.Cut(t.Error, "?") // a redirect may repeat the query of the sender
+		return p.Log.With("id", d.entry.ID, "hook", d.entry.Hook, "status", t.Status, "cause", cause)
+	}
 	switch {
 	case t.State == journal.Accepted:
 		p.updateStatus(func(s *Status) { s.Delivered = p.Now() })
 	case t.State == journal.Dropped:
 	case t.State == journal.Refused:
-		log.Warn("delivery refused by the program")
+		log().Warn("delivery refused by the program")
 	case isUnusable(err):
-		log.Error("delivery set aside")
+		log().Error("delivery set aside")
 	case t.State == journal.SetAside && isRedirect(t.Status):
-		log.Error("delivery set aside: correct the URL of the program, and holdmail hook replay hands it over again")
+		log().Error("delivery set aside: correct the URL of the program, and holdmail hook replay hands it over again")
 	case t.State == journal.SetAside:
-		log.Error("delivery set aside: the program has failed for too long; holdmail hook replay hands it over again", "tries", t.Tries)
+		log().Error("delivery set aside: the program has failed for too long; holdmail hook replay hands it over again", "tries", t.Tries)
 	case t.Tries == 1, timelimit.IsError(t.Error):
-		log.Warn("the program failed; the delivery will be retried")
+		log().Warn("the program failed; the delivery will be retried")
 	}
 	problem := ""
 	if t.State == journal.Waiting || t.State == journal.SetAside && !isRedirect(t.Status) && !isUnusable(err) {

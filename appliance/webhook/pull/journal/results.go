@@ -73,6 +73,7 @@ func (j *Journal) saveRecent(now time.Time, entries []*Entry, sync bool) bool {
 		return false
 	}
 	var saved []result
+	var before []head
 	err := j.view(func(tx *bbolt.Tx) error {
 		for _, e := range entries {
 			key := numberKey(e.Number)
@@ -85,28 +86,40 @@ func (j *Journal) saveRecent(now time.Time, entries []*Entry, sync bool) bool {
 				return err
 			}
 			saved = append(saved, result{e.Number, now, record, hashOf(old)})
+			before = append(before, parseHead(j.recent.results.latest(key, old)))
 		}
 		return nil
 	})
-	return err == nil && len(saved) == len(entries) && j.recent.file.add(saved, sync) == nil && j.addRecent(saved) == nil
+	if err != nil || len(saved) < len(entries) || j.recent.file.add(saved, sync) != nil {
+		return false
+	}
+	for i, r := range saved {
+		j.addResult(r, before[i])
+	}
+	return true
 }
 
-// addRecent adds results to j.recent and to the usage counters. It ignores those that match no record in the log.
+// addRecent adds the results of an earlier process. It ignores those that match no record in the log.
 func (j *Journal) addRecent(saved []result) error {
-	if j.recent.results == nil {
-		j.recent.results = results{}
-	}
 	return j.view(func(tx *bbolt.Tx) error {
 		for _, r := range saved {
 			key := numberKey(r.Number)
 			if old := boltfile.TreeOf(tx, logTree).Get(key); r.replaces(old) {
-				j.log.subtract(parseHead(j.recent.results.latest(key, old)))
-				j.log.add(parseHead(r.Record))
-				j.recent.results[r.Number] = r
+				j.addResult(r, parseHead(j.recent.results.latest(key, old)))
 			}
 		}
 		return nil
 	})
+}
+
+// addResult adds a result to j.recent, and counts it in the place of the record that was valid before.
+func (j *Journal) addResult(r result, before head) {
+	if j.recent.results == nil {
+		j.recent.results = results{}
+	}
+	j.log.subtract(before)
+	j.log.add(parseHead(r.Record))
+	j.recent.results[r.Number] = r
 }
 
 // freshTime is how long after its arrival a delivery's entries in the ledger need no renewal. Each costs a scattered write.
@@ -199,9 +212,10 @@ var errResultsFull = errors.New("the file of results is full")
 
 // resultsFile is the file of recent results. It exists from the first of them until the journal is closed.
 type resultsFile struct {
-	path string
-	file *os.File // nil before the first result
-	end  int64    // the offset after the frames since the last commit
+	path  string
+	file  *os.File // nil before the first result
+	end   int64    // the offset after the frames since the last commit
+	frame []byte   // the last one, for its memory
 }
 
 // add writes a frame. Once it returns nil, the results survive a kill. With sync, they and all earlier ones survive a power cut.
@@ -210,7 +224,8 @@ func (f *resultsFile) add(saved []result, sync bool) error {
 	if err != nil {
 		return err
 	}
-	frame := make([]byte, wholeBlocks(frameHeadSize+len(text)))
+	f.frame = append(f.frame[:0], make([]byte, wholeBlocks(frameHeadSize+len(text)))...)
+	frame := f.frame
 	copy(frame, hashOf(text))
 	binary.BigEndian.PutUint32(frame[sha256.Size:], uint32(len(text)))
 	copy(frame[frameHeadSize:], text)
