@@ -8,6 +8,7 @@ import (
 	"errors"
 	"maps"
 	"reflect"
+	"runtime"
 	"slices"
 	"time"
 
@@ -55,7 +56,7 @@ type polls struct {
 
 // startPoll begins to fetch deliveries, unless the journal is full.
 func (p *Pull) startPoll(ctx context.Context) {
-	if p.polls.busy || p.polls.registering || p.Relay == nil || p.Once && p.polls.drained {
+	if p.polls.busy || p.polls.registering || p.round.holdsPoll() || p.Relay == nil || p.Once && p.polls.drained {
 		return
 	}
 	if !p.polls.prepared {
@@ -86,13 +87,16 @@ func (p *Pull) startPoll(ctx context.Context) {
 	if p.polls.connected {
 		registered = p.hooks.digest
 	}
-	round := p.round
+	round, processors := p.round, runtime.GOMAXPROCS(0)
+	if round.isOn() {
+		processors-- // the handlers keep one
+	}
 	p.work(func() func() {
-		round.await()
 		asked, now := time.Now(), p.Now()
 		b, err := p.Relay.next(ctx, wait, size, registered, now)
 		took := time.Since(asked)
-		b.open(p.Key)
+		b.open(p.Key, processors)
+		round.await()
 		return func() {
 			p.polls.busy = false
 			if ctx.Err() == nil {

@@ -2,13 +2,15 @@ package pull
 
 import (
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
 // A round lasts at most minRound plus roundCommits times the duration of its commits, capped at maxRound. It therefore
 // ends early if the program, not the disk, is the bottleneck: a slow program would sit idle between rounds.
 const (
 	minRound     = 2 * time.Millisecond
-	roundCommits = 3
+	roundCommits = 4
 	maxRound     = 150 * time.Millisecond // it is far below the time for which a relay expects the next poll
 )
 
@@ -16,12 +18,14 @@ const (
 // smaller batch would save too little.
 const fewDeliveries = 4
 
-// round is a short batching window after a poll whose senders are waiting. The next poll and the acknowledgements are
-// delayed until the poll's last delivery reaches a handler, or time runs out. Under load, each delivery would otherwise
-// need its own requests, and its own commits on both computers.
+// round is a short batching window after a poll, in which its deliveries are handed over. The acknowledgements and the
+// deliveries of the next poll wait until its last delivery reaches a handler, or time runs out. Under load, each delivery
+// would otherwise need its own requests, and its own commits on both computers, and the commits of a backlog would leave
+// no time for its program.
 type round struct {
 	last    *pending // the round ends when a handler gets it, or with isQuick when it is answered
 	isQuick bool     // its program answers within minRound, so that the last answer can share the call of the others
+	isFull  bool     // the batch was full, so more deliveries wait at the relay
 	began   time.Time
 	saving  time.Duration // how long the commits since the poll have taken
 	ended   chan struct{} // closed at its end
@@ -30,9 +34,15 @@ type round struct {
 // isOn reports whether the round has begun and not ended.
 func (r round) isOn() bool { return r.last != nil }
 
+// holdsPoll reports whether the next poll must wait for the round's first commit, during which more senders come.
+func (r round) holdsPoll() bool { return r.isOn() && !r.isFull && r.saving == 0 }
+
 // left returns how much longer an active round may last.
 func (r round) left() time.Duration {
-	if !r.last.live || (r.last.isRunning() && !r.isQuick) {
+	first := r.last.entry.Targets[0]
+	isUntried := first.State == journal.Waiting && first.Tries == 0
+	isAwaited := r.last.live || r.last.changed || r.isFull && isUntried
+	if !isAwaited || r.last.isRunning() && !r.isQuick {
 		return 0
 	}
 	return min(minRound+roundCommits*r.saving, maxRound) - time.Since(r.began)
@@ -48,17 +58,26 @@ func (r round) await() {
 	}
 }
 
-// beginRound starts a round after a poll, unless batching would not pay. After a full batch, more deliveries already wait
-// at the relay. If a round trip takes longer than the commits since the last poll, deliveries accumulate there anyway.
+// beginRound starts a round after a poll, unless batching would not pay. If a round trip takes longer than the commits since
+// the last poll, the deliveries of waiting senders accumulate at the relay anyway. A backlog waits for its program only while
+// that keeps up, because the deliveries of other hooks may be behind it.
 func (p *Pull) beginRound(deliveries []sealed) {
 	if p.round.isOn() {
 		return
 	}
-	isNear := p.polls.quickest <= minRound+p.round.saving
+	isNear, n := p.polls.quickest <= minRound+p.round.saving, len(deliveries)
 	p.round = round{}
-	if n := len(deliveries); n > 0 && n < p.polls.max && isNear && p.usage[deliveries[n-1].Hook].deliveries > fewDeliveries {
-		last := p.pending[deliveries[n-1].ID]
-		p.round = round{last: last, isQuick: last != nil && p.isQuick(last), began: time.Now(), ended: make(chan struct{})}
+	if n == 0 || p.pending[deliveries[n-1].ID] == nil {
+		return
+	}
+	last, hook, isFull := p.pending[deliveries[n-1].ID], deliveries[n-1].Hook, n == p.polls.max
+	waiting := p.usage[hook].deliveries
+	pays := last.live && isNear && waiting > fewDeliveries
+	if isFull {
+		pays = waiting <= 2*n && len(p.gathering) == 0
+	}
+	if pays {
+		p.round = round{last: last, isQuick: p.isQuick(last), isFull: isFull, began: time.Now(), ended: make(chan struct{})}
 	}
 }
 

@@ -20,30 +20,37 @@ func (p *Pull) addBatch(n int) (batch []sealed, last *pending) {
 	return batch, last
 }
 
-func TestHowLongAPollWaitsForItsRound(t *testing.T) {
+func TestHowLongARoundLasts(t *testing.T) {
 	const ms = time.Millisecond
 	for _, tt := range []struct {
-		name               string
-		batch              int
-		live, running      bool
-		way, saving, stall time.Duration
-		took               time.Duration
-		want               time.Duration
+		name                   string
+		batch, earlier         int
+		live, running, gathers bool
+		way, saving, stall     time.Duration
+		took                   time.Duration
+		want                   time.Duration
 	}{
 		{name: "few senders", batch: 4, live: true},
 		{name: "all run side by side", batch: 5, live: true, running: true},
 		{name: "a quick program has the last", batch: 5, live: true, running: true, took: ms, want: 2 * ms},
 		{name: "no sender waits", batch: 5},
-		{name: "a full batch", batch: maxBatch, live: true},
+		{name: "a backlog", batch: maxBatch, earlier: maxBatch, way: 30 * ms, saving: 5 * ms, want: 22 * ms},
+		{name: "its program is behind", batch: maxBatch, earlier: maxBatch + 1, saving: 5 * ms},
+		{name: "its program has the last", batch: maxBatch, running: true, saving: 5 * ms},
+		{name: "only its latest event runs", batch: maxBatch, gathers: true, saving: 5 * ms},
 		{name: "a distant relay", batch: 5, live: true, way: 30 * ms, saving: 5 * ms},
-		{name: "a slow program", batch: 5, live: true, saving: ms, want: 5 * ms},
+		{name: "a slow program", batch: 5, live: true, saving: ms, want: 6 * ms},
 		{name: "a slow disk", batch: 5, live: true, way: 30 * ms, saving: time.Second, want: 150 * ms},
 		{name: "a commit hangs", batch: 5, live: true, stall: time.Minute, want: 150 * ms},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p := idlePull(t)
 			p.polls.max = maxBatch
-			batch, d := p.addBatch(tt.batch)
+			batch, d := p.addBatch(tt.earlier + tt.batch)
+			batch = batch[tt.earlier:]
+			if tt.gathers {
+				p.gathering["hook"] = time.Now()
+			}
 			d.live, d.progress("").running = tt.live, tt.running
 			p.polls.quickest, p.round.saving = tt.way, tt.saving
 			p.queueOf(d, "").took = tt.took
@@ -56,7 +63,7 @@ func TestHowLongAPollWaitsForItsRound(t *testing.T) {
 				p.wait(t.Context(), p.longestWait())
 			}
 			if got := <-waited; got != tt.want {
-				t.Errorf("%s: the poll has waited for %v, want %v", tt.name, got, tt.want)
+				t.Errorf("%s: the next deliveries have waited for %v, want %v", tt.name, got, tt.want)
 			}
 		})
 	}

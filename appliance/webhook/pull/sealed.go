@@ -7,7 +7,6 @@ import (
 	"errors"
 	"io"
 	"math"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -62,8 +61,8 @@ type batch struct {
 	register   bool // the relay has other hooks than the poll has named
 }
 
-// open decrypts the deliveries, on all processors.
-func (b batch) open(key seal.Key) {
+// open decrypts the deliveries on up to so many processors.
+func (b batch) open(key seal.Key, processors int) {
 	var next atomic.Int64
 	work := func() {
 		for i := next.Add(1) - 1; i < int64(len(b.deliveries)); i = next.Add(1) - 1 {
@@ -72,7 +71,7 @@ func (b batch) open(key seal.Key) {
 		}
 	}
 	var g sync.WaitGroup
-	for range min(len(b.deliveries), runtime.GOMAXPROCS(0)) - 1 {
+	for range min(len(b.deliveries), processors) - 1 {
 		g.Go(work)
 	}
 	work()
