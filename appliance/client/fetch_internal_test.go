@@ -97,6 +97,16 @@ func TestReadMessagesSavesCompleteMessagesOfACutAnswer(t *testing.T) {
 	}
 }
 
+func TestReadMessagesEndsAtAnErrorThatDoesNotRecur(t *testing.T) {
+	const answer = `{"messages":[{"id":"a","message":"m"},{"id":"b","message":"n"}]}`
+	for n := 1; n < len(answer); n++ {
+		got, err := read(iotest.TimeoutReader(io.MultiReader(strings.NewReader(answer[:n]), strings.NewReader(answer[n:]))))
+		if err == nil && len(got) != 2 || len(got) > 0 && got[0].Envelope != "m" || len(got) > 1 && got[1].Envelope != "n" {
+			t.Errorf("after %s: %v and %v, want only the right messages", answer[:n], got, err)
+		}
+	}
+}
+
 func TestReadMessagesStopsWhenSaveFails(t *testing.T) {
 	diskFull, calls := errors.New("disk full"), 0
 	err := readMessages(strings.NewReader(`{"messages":[{"id":"a","message":"m"},{"id":"b","message":"m"}]}`), math.MaxInt, 0, nil, nil, func(Message) error {

@@ -3,6 +3,7 @@ package client
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"encoding/json/jsontext"
 	"errors"
@@ -102,15 +103,16 @@ func (r *jsonReader) value(v any) error {
 // longString reads a string of up to max bytes, as it is written. A longer one is ErrTooLong. The decoder gets only its quotes.
 func (r *jsonReader) longString(max int64) (text string, err error) {
 	r.limit(max)
-	kind := r.decoder.PeekKind()
-	if kind != jsontext.KindString && kind != jsontext.KindInvalid {
+	switch r.decoder.PeekKind() {
+	case jsontext.KindString:
+		if err = r.in.takeString(&r.quoted); err == nil {
+			err = decodeError(r.decoder.SkipValue())
+		}
+	case jsontext.KindInvalid:
+		_, err = r.decoder.ReadValue() // it returns the error of PeekKind
+		err = cmp.Or(decodeError(err), errSyntax)
+	default:
 		return "", errSyntax
-	}
-	if kind == jsontext.KindString {
-		err = r.in.takeString(&r.quoted)
-	}
-	if err == nil {
-		err = decodeError(r.decoder.SkipValue())
 	}
 	if errors.Is(err, errTooLong) {
 		return "", fmt.Errorf("%w: %d bytes", ErrTooLong, max)
