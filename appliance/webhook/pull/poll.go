@@ -56,7 +56,7 @@ type polls struct {
 
 // startPoll begins to fetch deliveries, unless the journal is full.
 func (p *Pull) startPoll(ctx context.Context) {
-	if p.polls.busy || p.polls.registering || p.round.holdsPoll() || p.Relay == nil || p.Once && p.polls.drained {
+	if p.polls.busy || p.polls.registering || p.Relay == nil || p.Once && p.polls.drained {
 		return
 	}
 	if !p.polls.prepared {
@@ -92,11 +92,12 @@ func (p *Pull) startPoll(ctx context.Context) {
 		processors-- // the handlers keep one
 	}
 	p.work(func() func() {
+		round.awaitPoll()
 		asked, now := time.Now(), p.Now()
 		b, err := p.Relay.next(ctx, wait, size, registered, now)
 		took := time.Since(asked)
 		b.open(p.Key, processors)
-		round.await()
+		round.await(nil)
 		return func() {
 			p.polls.busy = false
 			if ctx.Err() == nil {

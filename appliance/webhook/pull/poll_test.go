@@ -94,7 +94,7 @@ func TestABatchMayHaveTheSpellingsOfOtherEncoders(t *testing.T) {
 	}
 }
 
-// slowLine is a line to the relay without a network. It counts the calls that begin after the first poll and before the third delivery.
+// slowLine is a line to the relay without a network. It counts the acknowledgements that begin before the third delivery.
 type slowLine struct {
 	home  *home
 	delay time.Duration
@@ -102,7 +102,7 @@ type slowLine struct {
 }
 
 func (l *slowLine) RoundTrip(r *http.Request) (*http.Response, error) {
-	if n := len(l.home.handler.deliveredIDs()); n < 3 && inspect(l.home.relay, func() bool { return l.home.relay.polls > 0 }) {
+	if n := len(l.home.handler.deliveredIDs()); n < 3 && r.URL.Path == "/relay/v1/ack" {
 		l.early.Add(1)
 	}
 	time.Sleep(l.delay)
@@ -111,7 +111,7 @@ func (l *slowLine) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-func TestCallsWaitForABurstOnlyIfTheRelayIsNear(t *testing.T) {
+func TestAnswersWaitForABurstOnlyIfTheRelayIsNear(t *testing.T) {
 	for delay, wantWait := range map[time.Duration]bool{time.Millisecond: true, time.Second: false} {
 		h := newHome(t)
 		for i := range 8 {

@@ -28,14 +28,20 @@ type round struct {
 	isFull  bool     // the batch was full, so more deliveries wait at the relay
 	began   time.Time
 	saving  time.Duration // how long the commits since the poll have taken
+	saved   chan struct{} // closed after its first commit
 	ended   chan struct{} // closed at its end
 }
 
 // isOn reports whether the round has begun and not ended.
 func (r round) isOn() bool { return r.last != nil }
 
-// holdsPoll reports whether the next poll must wait for the round's first commit, during which more senders come.
-func (r round) holdsPoll() bool { return r.isOn() && !r.isFull && r.saving == 0 }
+// addCommit notes a commit that has taken so long.
+func (r *round) addCommit(took time.Duration) {
+	if r.isOn() && r.saving == 0 {
+		close(r.saved)
+	}
+	r.saving += max(took, 1)
+}
 
 // left returns how much longer an active round may last.
 func (r round) left() time.Duration {
@@ -48,10 +54,19 @@ func (r round) left() time.Duration {
 	return min(minRound+roundCommits*r.saving, maxRound) - time.Since(r.began)
 }
 
-// await returns at the end of the round, or after maxRound if a slow commit holds up Run.
-func (r round) await() {
+// awaitPoll returns when the next poll may begin. Unless a backlog waits, that is after the first commit, during which more
+// senders come.
+func (r round) awaitPoll() {
+	if !r.isFull {
+		r.await(r.saved)
+	}
+}
+
+// await returns at an event, which may be nil, or at the end of the round, or after maxRound if a slow commit holds up Run.
+func (r round) await(event <-chan struct{}) {
 	if r.isOn() {
 		select {
+		case <-event:
 		case <-r.ended:
 		case <-time.After(time.Until(r.began.Add(maxRound))):
 		}
@@ -77,7 +92,7 @@ func (p *Pull) beginRound(deliveries []sealed) {
 		pays = waiting <= 2*n && len(p.gathering) == 0
 	}
 	if pays {
-		p.round = round{last: last, isQuick: p.isQuick(last), isFull: isFull, began: time.Now(), ended: make(chan struct{})}
+		p.round = round{last: last, isQuick: p.isQuick(last), isFull: isFull, began: time.Now(), saved: make(chan struct{}), ended: make(chan struct{})}
 	}
 }
 

@@ -57,7 +57,7 @@ func TestHowLongARoundLasts(t *testing.T) {
 			p.beginRound(batch)
 			p.round.saving = tt.saving
 			start, r, waited := time.Now(), p.round, make(chan time.Duration)
-			go func() { r.await(); waited <- time.Since(start) }()
+			go func() { r.await(nil); waited <- time.Since(start) }()
 			time.Sleep(tt.stall)
 			for p.launch(t.Context()); p.round.isOn(); p.launch(t.Context()) {
 				p.wait(t.Context(), p.longestWait())
@@ -67,6 +67,45 @@ func TestHowLongARoundLasts(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestWhenThePollOfARoundBegins(t *testing.T) {
+	const ms = time.Millisecond
+	for _, tt := range []struct {
+		name         string
+		batch        int
+		commit, want time.Duration
+	}{
+		{"senders wait", 5, 7 * ms, 7 * ms},
+		{"their commit hangs", 5, time.Minute, maxRound},
+		{"a backlog", maxBatch, 7 * ms, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p, polled := idlePull(t), make(chan time.Time, 1)
+			defer p.end()
+			p.Relay, _ = NewRelay("http://127.0.0.1:1", "token", "")
+			p.Relay.SetTransport(pollTimes(polled))
+			p.polls.max, p.polls.prepared, p.polls.connected = maxBatch, true, true
+			batch, last := p.addBatch(tt.batch)
+			last.live = true
+			p.beginRound(batch)
+			start := time.Now()
+			p.startPoll(t.Context())
+			time.Sleep(tt.commit)
+			p.round.addCommit(tt.commit)
+			if got := (<-polled).Sub(start); got != tt.want {
+				t.Errorf("%s: the poll has begun after %v, want %v", tt.name, got, tt.want)
+			}
+		})
+	}
+}
+
+// pollTimes is a transport that only reports when it is used.
+type pollTimes chan<- time.Time
+
+func (c pollTimes) RoundTrip(*http.Request) (*http.Response, error) {
+	c <- time.Now()
+	return nil, http.ErrServerClosed
 }
 
 func TestTheAnswersOfARoundShareOneCall(t *testing.T) {

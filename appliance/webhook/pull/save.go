@@ -65,7 +65,7 @@ func (p *Pull) commit() {
 		p.writeFailed(err)
 		return
 	}
-	p.round.saving += time.Since(began)
+	p.round.addCommit(time.Since(began))
 	p.pauses.journal.reset()
 	saved := p.unsaved
 	p.unsaved = changes{}
