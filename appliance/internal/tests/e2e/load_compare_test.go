@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -99,6 +100,10 @@ func costs() []comparison {
 // TestCompare measures two programs in turns, and prints the medians as Markdown tables. See "make compare".
 func TestCompare(t *testing.T) {
 	programs := [2]string{programOf(t, os.Getenv("HOLDMAIL_E2E_OLD")), programOf(t, os.Getenv("HOLDMAIL_E2E_NEW"))}
+	for _, program := range programs { // how it came into the page cache changes its resident memory by up to 4 MiB
+		mustRun(t, exec.Command("sync", program))
+		mustRun(t, exec.Command("dd", "if="+program, "iflag=nocache", "count=0"))
+	}
 	var rateRows, costRows []comparedRow
 	for _, group := range []string{onCard, onFile, onRedis, ofCommands, ofKeptMail, ofFiles, ofForm} {
 		t.Run(group, func(t *testing.T) {
