@@ -73,7 +73,7 @@ func (j *Journal) saveRecent(now time.Time, entries []*Entry, sync bool) bool {
 		return false
 	}
 	var saved []result
-	var before []head
+	var inLog []head
 	err := j.view(func(tx *bbolt.Tx) error {
 		for _, e := range entries {
 			key := numberKey(e.Number)
@@ -86,7 +86,7 @@ func (j *Journal) saveRecent(now time.Time, entries []*Entry, sync bool) bool {
 				return err
 			}
 			saved = append(saved, result{e.Number, now, record, hashOf(old)})
-			before = append(before, parseHead(j.recent.results.latest(key, old)))
+			inLog = append(inLog, parseHead(old))
 		}
 		return nil
 	})
@@ -94,7 +94,7 @@ func (j *Journal) saveRecent(now time.Time, entries []*Entry, sync bool) bool {
 		return false
 	}
 	for i, r := range saved {
-		j.addResult(r, before[i])
+		j.addResult(r, inLog[i])
 	}
 	return true
 }
@@ -105,15 +105,19 @@ func (j *Journal) addRecent(saved []result) error {
 		for _, r := range saved {
 			key := numberKey(r.Number)
 			if old := boltfile.TreeOf(tx, logTree).Get(key); r.replaces(old) {
-				j.addResult(r, parseHead(j.recent.results.latest(key, old)))
+				j.addResult(r, parseHead(old))
 			}
 		}
 		return nil
 	})
 }
 
-// addResult adds a result to j.recent, and counts it in the place of the record that was valid before.
-func (j *Journal) addResult(r result, before head) {
+// addResult adds a result to j.recent, and counts it in the place of the record in the log, or of an earlier result for that.
+func (j *Journal) addResult(r result, inLog head) {
+	before := inLog
+	if earlier, ok := j.recent.results[r.Number]; ok && bytes.Equal(earlier.Replaces, r.Replaces) {
+		before = parseHead(earlier.Record)
+	}
 	if j.recent.results == nil {
 		j.recent.results = results{}
 	}
