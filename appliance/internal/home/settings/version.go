@@ -28,7 +28,7 @@ func (s Settings) ExactVersion() string {
 	return fmt.Sprintf("%s, build %08x", v, sum)
 }
 
-// headBytes is the start of a program that tells it from others: it has the build ID, which the linker derives from all the rest.
+// headBytes is the start of a program that, with its size, tells it from others: it has the build ID, which the linker derives from all the rest.
 const headBytes = 64 << 10
 
 var programChecksum = sync.OnceValues(func() (uint32, error) {
@@ -41,7 +41,12 @@ var programChecksum = sync.OnceValues(func() (uint32, error) {
 		return 0, err
 	}
 	defer f.Close()
+	stat, err := f.Stat()
+	if err != nil {
+		return 0, err
+	}
 	sum := crc32.NewIEEE()
+	fmt.Fprint(sum, stat.Size())
 	_, err = io.Copy(sum, io.LimitReader(f, headBytes))
 	return sum.Sum32(), err
 })

@@ -18,7 +18,7 @@ func TestOnlyAVersionThatNamesNoCommitGetsAChecksum(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	build := fmt.Sprintf(", build %08x", crc32.ChecksumIEEE(program[:headBytes]))
+	build := fmt.Sprintf(", build %08x", crc32.ChecksumIEEE(append(fmt.Append(nil, len(program)), program[:headBytes]...)))
 	for version, suffix := range map[string]string{
 		"v1.2.0": "", "v0.0.0-20270105024330-cfcf3a110000": "", "(devel)": build, "unknown": build, "v1.2.0+dirty": build,
 	} {
