@@ -60,7 +60,7 @@ func (in Inbox) delete(ctx context.Context, entries []Entry, linksOf LinksOf) (d
 		if err != nil {
 			return err
 		}
-		if opens && hasAllParts(e, files, held) {
+		if opens && hasAllParts(files, held) {
 			whole = append(whole, e.ID)
 		}
 		return in.removeParts(e, held, parts)
@@ -142,13 +142,10 @@ func (c *Claims) partsOrLoose(letter Entry, files [][]didcrypt.PartLink) (partSe
 	return parts, err
 }
 
-// hasAllParts reports whether parts has all that a letter links to. It checks their content only for a repeat, whose original
-// may well come later, because that takes as long as reading them.
-func hasAllParts(letter Entry, files [][]didcrypt.PartLink, parts partSet) bool {
-	ids := idsWithout(idsOf(files), nil)
-	isRepeat := len(ids) > 0 && originalOf(letter) != ""
-	for id := range ids {
-		if part, ok := parts[id]; !ok || isRepeat && !isIntact(id, part) {
+// hasAllParts reports whether parts has all that a letter links to, undamaged.
+func hasAllParts(files [][]didcrypt.PartLink, parts partSet) bool {
+	for id := range idsWithout(idsOf(files), nil) {
+		if part, ok := parts[id]; !ok || !isIntact(id, part) {
 			return false
 		}
 	}

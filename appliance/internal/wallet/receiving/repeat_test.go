@@ -170,7 +170,7 @@ func TestAnEnvelopeIsNotDroppedForADamagedOne(t *testing.T) {
 	for _, tt := range []struct {
 		forms, order string
 		deletes      bool
-	}{{"wr", "rw", false}, {"wr", "rw", true}, {"rp", "pr", false}, {"rp", "pr", true}, {"rp", "rp", false}, {"wrp", "pr", false}, {"wrp", "rp", true}} {
+	}{{"wr", "rw", false}, {"wr", "rw", true}, {"rp", "pr", false}, {"rp", "pr", true}, {"rp", "rp", false}, {"rp", "rp", true}, {"wrp", "pr", false}, {"wrp", "rp", true}} {
 		for _, pattern := range []string{"seen/*", "senders/*.parts/*-*"} {
 			t.Run(fmt.Sprint(tt, pattern), func(t *testing.T) {
 				r := newReader(t)
