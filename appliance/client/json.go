@@ -207,7 +207,7 @@ func (l *limitedReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// takeString sets quoted to the JSON string whose first quote was just read, and leaves its last quote to be read.
+// takeString sets quoted to a JSON string. Its first quote was just read, and its last quote stays to be read.
 func (l *limitedReader) takeString(quoted *bytes.Buffer) error {
 	quoted.Reset()
 	quoted.WriteByte('"')

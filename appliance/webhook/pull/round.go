@@ -47,8 +47,10 @@ func (r *round) addCommit(took time.Duration) {
 func (r round) left() time.Duration {
 	first := r.last.entry.Targets[0]
 	isUntried := first.State == journal.Waiting && first.Tries == 0
-	isAwaited := r.last.live || r.last.changed || r.isFull && isUntried
-	if !isAwaited || r.last.isRunning() && !r.isQuick {
+	backlogWaits := r.isFull && isUntried
+	isAwaited := r.last.live || r.last.changed || backlogWaits
+	runsSlowly := r.last.isRunning() && !r.isQuick
+	if !isAwaited || runsSlowly {
 		return 0
 	}
 	return min(minRound+roundCommits*r.saving, maxRound) - time.Since(r.began)

@@ -19,7 +19,7 @@ const maxRest = 8 << 10
 // document is one string without escapes, short has only the first byte of that text, at the offset start. Otherwise short is
 // the document, and text is nil.
 //
-// The string belongs to a member, at any depth, whose name ends with name.
+// The string belongs to a member at any depth, and name may be only the end of its name.
 func Shorten(document []byte, name string) (short, text []byte, start int) {
 	if len(document) <= maxRest {
 		return document, nil, 0
