@@ -3,56 +3,44 @@
 package e2e
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"syscall"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/holdmail/holdmail/appliance/internal/tests/e2e/internal/faultdisk"
 )
 
 // newMachine returns a command that runs a script as the first process of a machine with its own mounts and processes.
-//
-// The machine gets a copy of all mounts, and a disk is busy as long as anybody has it mounted. Its mounts are therefore
-// slaves: what a test unmounts disappears there, too.
 func newMachine(t testing.TB, script string) *exec.Cmd {
-	return exec.CommandContext(t.Context(), "unshare", "--mount", "--propagation", "slave",
-		"--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", script)
+	return exec.CommandContext(t.Context(), "unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", script)
 }
 
-// shareMounts makes machines see what the tests mount and unmount.
-func shareMounts() error {
-	if err := unix.Mount("none", "/", "", unix.MS_REC|unix.MS_SHARED, ""); err != nil {
-		return fmt.Errorf("sharing the mounts with machines: %w", err)
-	}
-	return nil
-}
-
-// TestAMachineDoesNotKeepADiskBusy unmounts a disk while a machine runs that was started after it was mounted.
+// TestAMachineDoesNotKeepADiskBusy unmounts each kind of disk while a machine has a copy of its mount. The end of
+// the subtest fails, or hangs, if the copy stays.
 func TestAMachineDoesNotKeepADiskBusy(t *testing.T) {
 	t.Parallel()
-	failures := try(t, func(disk testing.TB) {
-		faultdisk.NewRecorded(disk)
+	for name, mount := range map[string]func(testing.TB){
+		"a recorded disk":  func(t testing.TB) { faultdisk.NewRecorded(t) },
+		"a failing folder": func(t testing.TB) { faultdisk.NewFolder(t) },
+		"an image":         func(t testing.TB) { faultdisk.Ext4(t) },
+	} {
 		machine := newMachine(t, "echo started; exec sleep infinity")
-		out, err := machine.StdoutPipe()
-		if err == nil {
-			err = machine.Start()
-		}
-		if err != nil {
-			t.Error(err)
-			return
-		}
 		t.Cleanup(func() { machine.Wait() }) // t.Context ends it
-		if _, err := fmt.Fscanln(out, new(string)); err != nil {
-			t.Error(err)
-		}
-	})
-	if len(failures) > 0 {
-		t.Error(failures)
+		t.Run(name, func(t *testing.T) {
+			mount(t)
+			out, err := machine.StdoutPipe()
+			if err == nil {
+				err = machine.Start()
+			}
+			if err == nil {
+				_, err = fmt.Fscanln(out, new(string))
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		})
 	}
 }
 
@@ -65,7 +53,7 @@ func hideMounts() error {
 	}
 	if os.Getenv(hidden) != "" {
 		os.Unsetenv(hidden) // a relay warns of a setting that it does not know
-		return errors.Join(shareMounts(), outliveTests())
+		return outliveTests()
 	}
 	unshare, err := exec.LookPath("unshare")
 	if err != nil {

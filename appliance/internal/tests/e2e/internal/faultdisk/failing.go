@@ -4,16 +4,12 @@ package faultdisk
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
-
-	"github.com/holdmail/holdmail/appliance/internal/tests/e2e/internal/poll"
 )
 
 // Operation is what a failing folder can refuse.
@@ -51,10 +47,8 @@ func NewFolder(t testing.TB) *Folder {
 		t.Fatalf("mounting a FUSE file system, which needs root and /dev/fuse: %v", err)
 	}
 	t.Cleanup(func() {
-		poll.Until(t, time.Minute, func() (bool, string) { // the kernel closes the files of a process a little later
-			err := server.Unmount()
-			return err == nil, fmt.Sprint("unmounting: ", err)
-		})
+		unmount(t, f.Dir)
+		server.Wait()
 	})
 	return f
 }

@@ -9,6 +9,7 @@ package faultdisk
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -34,9 +35,14 @@ func MakeReadOnly(t testing.TB, dir string) {
 	onceFree(t, "remounting "+dir, func() error { return unix.Mount("", dir, "", unix.MS_REMOUNT|unix.MS_RDONLY, "") })
 }
 
+// unmount ends a mount everywhere. Each mount namespace that a parallel test has made since has a copy, which keeps the
+// disk below it busy. Linux ends those copies when the folder is removed.
 func unmount(t testing.TB, dir string) {
 	t.Helper()
 	onceFree(t, "unmounting "+dir, func() error { return unix.Unmount(dir, 0) })
+	if err := os.Remove(dir); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // onceFree repeats a call that needs a disk without open files. The kernel closes the files of a process, and releases
