@@ -60,7 +60,7 @@ func (in Inbox) delete(ctx context.Context, entries []Entry, linksOf LinksOf) (d
 		if err != nil {
 			return err
 		}
-		if opens && hasAllParts(files, held) {
+		if opens && hasAllParts(ctx, files, held) {
 			whole = append(whole, e.ID)
 		}
 		return in.removeParts(e, held, parts)
@@ -142,10 +142,10 @@ func (c *Claims) partsOrLoose(letter Entry, files [][]didcrypt.PartLink) (partSe
 	return parts, err
 }
 
-// hasAllParts reports whether parts has all that a letter links to, undamaged.
-func hasAllParts(files [][]didcrypt.PartLink, parts partSet) bool {
+// hasAllParts reports whether parts has all that a letter links to, undamaged. It reads them all, and gives up when ctx ends.
+func hasAllParts(ctx context.Context, files [][]didcrypt.PartLink, parts partSet) bool {
 	for id := range idsWithout(idsOf(files), nil) {
-		if part, ok := parts[id]; !ok || !isIntact(id, part) {
+		if part, ok := parts[id]; !ok || ctx.Err() != nil || !isIntact(id, part) {
 			return false
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
 
 // save saves envelopes that have all arrived in the same millisecond, with the same id.
@@ -150,6 +151,33 @@ func TestDeleteWaitsForARead(t *testing.T) {
 	err := in.ShowNew(t.Context(), func(inbox.Entry) error { _, err := in.Delete(ctx, seen, noLinks); return err })
 	if !errors.Is(err, context.DeadlineExceeded) || !paths.Exists(seen[0].Path) {
 		t.Errorf("Delete during a read = %v, want that it waits and deletes nothing", err)
+	}
+}
+
+func TestAnInterruptedDeleteReadsNoMoreParts(t *testing.T) {
+	parts, file := wallettest.InParts(t, wallettest.NewAddress(t, "https://a.example").DID(), "a", make([]byte, 5000), 5000)
+	for _, isInterrupted := range []bool{false, true} {
+		in := inbox.Inbox(t.TempDir())
+		save(t, in, parts[0], "letter")
+		entries, errNew := in.NewExcept(nil)
+		ctx, cancel := context.WithCancel(t.Context())
+		deleted, errDelete := in.Delete(ctx, entries, func(inbox.Entry) ([][]didcrypt.PartLink, bool) {
+			if isInterrupted {
+				cancel()
+			}
+			return [][]didcrypt.PartLink{file.Parts()}, true
+		})
+		if !errors.Is(errDelete, ctx.Err()) {
+			t.Errorf("Delete = %v, want %v", errDelete, ctx.Err())
+		}
+		cancel()
+		loose, errLoose := in.Loose()
+		if err := errors.Join(errNew, errLoose); err != nil || deleted != 1 || len(loose) > 0 {
+			t.Errorf("%d deleted, %d parts left, %v; want the message gone with its parts", deleted, len(loose), err)
+		}
+		if isWhole := paths.Exists(filepath.Join(string(in), "deleted-whole")); isWhole == isInterrupted {
+			t.Errorf("interrupted: %v, noted as whole: %v", isInterrupted, isWhole)
+		}
 	}
 }
 
