@@ -133,6 +133,15 @@ func TestTheLastResultOfADeliveryCounts(t *testing.T) {
 	f.crashed(f.content(f.resultsPath())).wantWaiting("b c")
 }
 
+func TestTwoResultsOfADeliveryInOneSaveCountOnce(t *testing.T) {
+	f := newFixture(t)
+	a := f.backlog("a", "b", "c")[0]
+	a.Targets = []journal.Target{{To: target(0), State: journal.Accepted}}
+	check(f, f.Save(start(), &a, &a))
+	f.wantWaiting("b c")
+	f.crashed(f.content(f.resultsPath())).wantWaiting("b c")
+}
+
 func TestResultsOfAnotherJournalHaveNoEffect(t *testing.T) {
 	f, other := newFixture(t), newFixture(t)
 	other.key = f.key
