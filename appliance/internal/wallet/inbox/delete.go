@@ -29,6 +29,13 @@ func (in Inbox) Delete(ctx context.Context, entries []Entry, linksOf LinksOf) (d
 	if len(entries) == 0 {
 		return 0, nil
 	}
+	checked := checkedParts{}
+	for _, e := range entries { // a read must not wait while large files are checked
+		checked.add(ctx, in.heldBy(e))
+	}
+	if ctx.Err() != nil {
+		return 0, context.Cause(ctx)
+	}
 	folder, err := in.lock(ctx)
 	if err != nil {
 		return 0, err
@@ -39,14 +46,14 @@ func (in Inbox) Delete(ctx context.Context, entries []Entry, linksOf LinksOf) (d
 		ids[i] = e.ID
 	}
 	err = in.Unindex(ids, func() (err error) {
-		deleted, err = in.delete(ctx, entries, linksOf)
+		deleted, err = in.delete(ctx, entries, linksOf, checked)
 		return err
 	})
 	return deleted, err
 }
 
 // delete is Delete for a caller that has the lock.
-func (in Inbox) delete(ctx context.Context, entries []Entry, linksOf LinksOf) (deleted int, err error) {
+func (in Inbox) delete(ctx context.Context, entries []Entry, linksOf LinksOf, checked checkedParts) (deleted int, err error) {
 	removeUnfinishedIn(in.path(filesFolder))
 	isChosen, gone, parts, claims := OneOf(entries), map[string]bool{}, partSet{}, in.Claims()
 	var whole []string
@@ -60,7 +67,8 @@ func (in Inbox) delete(ctx context.Context, entries []Entry, linksOf LinksOf) (d
 		if err != nil {
 			return err
 		}
-		if opens && hasAllParts(ctx, files, held) {
+		checked.add(ctx, held) // those that the letter has not claimed yet
+		if opens && checked.hasAll(files, held) {
 			whole = append(whole, e.ID)
 		}
 		return in.removeParts(e, held, parts)
@@ -142,10 +150,22 @@ func (c *Claims) partsOrLoose(letter Entry, files [][]didcrypt.PartLink) (partSe
 	return parts, err
 }
 
-// hasAllParts reports whether parts has all that a letter links to, undamaged. It reads them all, and gives up when ctx ends.
-func hasAllParts(ctx context.Context, files [][]didcrypt.PartLink, parts partSet) bool {
+// checkedParts says by its id whether a part is undamaged.
+type checkedParts map[string]bool
+
+// add reads the parts that are not checked yet, until ctx ends.
+func (c checkedParts) add(ctx context.Context, parts partSet) {
+	for id, part := range parts {
+		if _, isChecked := c[id]; !isChecked && ctx.Err() == nil {
+			c[id] = isIntact(id, part)
+		}
+	}
+}
+
+// hasAll reports whether parts has all that a letter links to, undamaged.
+func (c checkedParts) hasAll(files [][]didcrypt.PartLink, parts partSet) bool {
 	for id := range idsWithout(idsOf(files), nil) {
-		if part, ok := parts[id]; !ok || ctx.Err() != nil || !isIntact(id, part) {
+		if _, ok := parts[id]; !ok || !c[id] {
 			return false
 		}
 	}

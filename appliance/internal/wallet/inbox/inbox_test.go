@@ -154,6 +154,27 @@ func TestDeleteWaitsForARead(t *testing.T) {
 	}
 }
 
+// Delete calls its function under the lock, so a part that is emptied there counts as undamaged only if it was read before.
+func TestDeleteReadsClaimedPartsBeforeItTakesTheLock(t *testing.T) {
+	in := inbox.Inbox(t.TempDir())
+	parts, file := wallettest.InParts(t, wallettest.NewAddress(t, "https://a.example").DID(), "a", make([]byte, 5000), 5000)
+	links := [][]didcrypt.PartLink{file.Parts()}
+	save(t, in, parts[0], "letter")
+	entries, err := in.NewExcept(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	places, errClaim := in.Claims().Claim(entries[0], links)
+	var errEmpty error
+	_, errDelete := in.Delete(t.Context(), entries, func(inbox.Entry) ([][]didcrypt.PartLink, bool) {
+		errEmpty = os.Truncate(places[0][0], 0)
+		return links, true
+	})
+	if err := errors.Join(errClaim, errEmpty, errDelete); err != nil || !paths.Exists(filepath.Join(string(in), "deleted-whole")) {
+		t.Errorf("the message is not noted as whole: %v", err)
+	}
+}
+
 func TestAnInterruptedDeleteReadsNoMoreParts(t *testing.T) {
 	parts, file := wallettest.InParts(t, wallettest.NewAddress(t, "https://a.example").DID(), "a", make([]byte, 5000), 5000)
 	for _, isInterrupted := range []bool{false, true} {
