@@ -93,7 +93,7 @@ func (p *Pull) admit(s *sealed, dated time.Time, hook Hook, path string, request
 	}}
 	d.waited, _ = s.waited()
 	if d.waited <= time.Since(p.began) { // relays that share Redis also call a delivery live that came before this run
-		d.answerBy = time.Now().Add(hook.deadlineFor(request) - d.waited)
+		d.answerBy = p.polls.asked.Add(p.polls.took + hook.deadlineFor(request) - d.waited)
 	}
 	if hook.MaxAge > 0 {
 		p.noteAge(&d.entry, s)

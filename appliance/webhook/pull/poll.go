@@ -41,6 +41,7 @@ type polls struct {
 	problem      string        // why deliveries of the last poll stay at the relay
 	expired      time.Time     // when readings was last renewed, and the journal expired
 	asked        time.Time     // when the last poll began
+	took         time.Duration // until its answer, which may then have waited for a round
 	left         time.Time     // when a delivery was last left at the relay
 	max          int           // how many deliveries it has asked for
 	quickest     time.Duration // the shortest poll since the hooks were registered, or 0
@@ -158,6 +159,7 @@ func (p *Pull) polled(ctx context.Context, deliveries []sealed, err error, took 
 	}
 	p.pauses.relay.reset()
 	p.polls.outage = outage{}
+	p.polls.took = took
 	p.polls.quickest = min(cmp.Or(p.polls.quickest, took), took)
 	p.polls.drained = len(deliveries) == 0
 	if p.polls.drained && p.polls.asked.Sub(p.polls.left) > leaseTime { // a lease hides a delivery from the polls

@@ -69,6 +69,21 @@ func TestHowLongARoundLasts(t *testing.T) {
 	}
 }
 
+func TestTheWaitForARoundCountsAgainstTheSendersDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, hook, request := idlePull(t), Hook{Name: "hook"}, webhook.Request{Method: http.MethodPost}
+		p.Relay = &Relay{}
+		p.polls.asked, p.polls.took = time.Now(), time.Second
+		want := time.Now().Add(time.Second + hook.deadlineFor(request))
+		time.Sleep(time.Second + maxRound)
+		s := &sealed{ID: "a", Hook: "hook", ReceivedAt: time.Now().UnixMilli(), Live: true}
+		p.admit(s, s.received(), hook, "/", request)
+		if got := p.pending["a"].answerBy; !got.Equal(want) {
+			t.Errorf("the sender waits until %v, want %v", got, want)
+		}
+	})
+}
+
 func TestWhenThePollOfARoundBegins(t *testing.T) {
 	const ms = time.Millisecond
 	for _, tt := range []struct {
