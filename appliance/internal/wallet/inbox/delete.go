@@ -31,7 +31,7 @@ func (in Inbox) Delete(ctx context.Context, entries []Entry, linksOf LinksOf) (d
 	}
 	checked := checkedParts{}
 	for _, e := range entries { // a read must not wait while large files are checked
-		checked.add(ctx, in.heldBy(e))
+		checked.areIntact(ctx, in.heldBy(e))
 	}
 	if ctx.Err() != nil {
 		return 0, context.Cause(ctx)
@@ -67,8 +67,8 @@ func (in Inbox) delete(ctx context.Context, entries []Entry, linksOf LinksOf, ch
 		if err != nil {
 			return err
 		}
-		checked.add(ctx, held) // those that the letter has not claimed yet
-		if opens && checked.hasAll(files, held) {
+		isComplete := opens && len(idsWithout(idsOf(files), held)) == 0
+		if isComplete && checked.areIntact(ctx, held) {
 			whole = append(whole, e.ID)
 		}
 		return in.removeParts(e, held, parts)
@@ -150,26 +150,19 @@ func (c *Claims) partsOrLoose(letter Entry, files [][]didcrypt.PartLink) (partSe
 	return parts, err
 }
 
-// checkedParts says by its id whether a part is undamaged.
+// checkedParts says by its path whether a part is undamaged.
 type checkedParts map[string]bool
 
-// add reads the parts that are not checked yet, until ctx ends.
-func (c checkedParts) add(ctx context.Context, parts partSet) {
+// areIntact reports whether all parts are undamaged. It reads each only once, and gives up when ctx ends.
+func (c checkedParts) areIntact(ctx context.Context, parts partSet) bool {
+	all := true
 	for id, part := range parts {
-		if _, isChecked := c[id]; !isChecked && ctx.Err() == nil {
-			c[id] = isIntact(id, part)
+		if _, isChecked := c[part.Path]; !isChecked && ctx.Err() == nil {
+			c[part.Path] = isIntact(id, part)
 		}
+		all = all && c[part.Path]
 	}
-}
-
-// hasAll reports whether parts has all that a letter links to, undamaged.
-func (c checkedParts) hasAll(files [][]didcrypt.PartLink, parts partSet) bool {
-	for id := range idsWithout(idsOf(files), nil) {
-		if _, ok := parts[id]; !ok || !c[id] {
-			return false
-		}
-	}
-	return true
+	return all
 }
 
 // removeParts removes parts of a letter and their folder, and adds them to removed.

@@ -175,6 +175,27 @@ func TestDeleteReadsClaimedPartsBeforeItTakesTheLock(t *testing.T) {
 	}
 }
 
+func TestDeleteTellsTwoCopiesOfAPartApart(t *testing.T) {
+	in := inbox.Inbox(t.TempDir())
+	parts, file := wallettest.InParts(t, wallettest.NewAddress(t, "https://a.example").DID(), "a", make([]byte, 5000), 5000)
+	links := [][]didcrypt.PartLink{file.Parts()}
+	save(t, in, parts[0], "intact", "damaged")
+	entries, err := in.NewExcept(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, errFirst := in.Claims().Claim(entries[0], links)
+	errKill := os.Remove(filepath.Join(string(in), "claimed")) // as if a kill had come before the claim was recorded
+	save(t, in, parts[0])
+	places, errSecond := in.Claims().Claim(entries[1], links)
+	errDamage := os.Truncate(places[0][0], 10)
+	_, errDelete := in.Delete(t.Context(), entries, func(inbox.Entry) ([][]didcrypt.PartLink, bool) { return links, true })
+	whole, errRead := os.ReadFile(filepath.Join(string(in), "deleted-whole"))
+	if err := errors.Join(errFirst, errKill, errSecond, errDamage, errDelete, errRead); err != nil || strings.TrimSpace(string(whole)) != entries[0].ID {
+		t.Errorf("noted as whole: %q, %v; want only %s", whole, err, entries[0].ID)
+	}
+}
+
 func TestAnInterruptedDeleteReadsNoMoreParts(t *testing.T) {
 	parts, file := wallettest.InParts(t, wallettest.NewAddress(t, "https://a.example").DID(), "a", make([]byte, 5000), 5000)
 	for _, isInterrupted := range []bool{false, true} {
