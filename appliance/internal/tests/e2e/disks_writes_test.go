@@ -62,6 +62,7 @@ func TestALargeBodyIsWrittenOnce(t *testing.T) {
 }
 
 // Release 12 took 23 flushes and 307,200 bytes for the first step, 8 and 360,448 for the last, and nothing for the others.
+// The limits leave room for the metadata of ext4, which the kernel may write back at any time, but not for the 512 KiB of a log.
 func TestAnIdleRelayWritesNoRedoLog(t *testing.T) {
 	t.Parallel()
 	card, h := untimedCard(t), newHomeComputer(t, "HOLDMAIL_DISK_FLOOR=0")
@@ -85,7 +86,7 @@ func TestAnIdleRelayWritesNoRedoLog(t *testing.T) {
 	poll() // registers the hook, which is a change
 	wantAtMost("polls", 2, 32<<10, poll)
 	h.relay.stop(t)
-	wantAtMost("a later start, and polls", 6, 100_000, func() { // it marks traffic.json as that of a running relay
+	wantAtMost("a later start, and polls", 6, 160_000, func() { // it marks traffic.json as that of a running relay
 		h.relay.start(t)
 		poll()
 	})
