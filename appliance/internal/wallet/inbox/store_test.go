@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -119,15 +120,25 @@ func TestOnlyOldUnfinishedFilesAreRemoved(t *testing.T) {
 	}
 }
 
-// The names in existing inboxes are those of a pickup.Once.
+// Mail folders and the folders of fetch have files with these names, and a letter finds its parts by them.
 func TestTheNameOfAnEnvelopeIsStable(t *testing.T) {
 	path := t.TempDir()
 	folder, err := pickup.OpenFolder(path, os.Stdout)
 	check(t, err)
 	check(t, pickup.NewOnce(folder, nil).Save(client.Message{Envelope: "a"}))
 	check(t, folder.Close())
-	if want := namesIn(t, path)[0]; idOf("a") != want {
-		t.Errorf("idOf = %s, want %s", idOf("a"), want)
+	if got, want := namesIn(t, path)[0], "9bf5c400-de7c-823a-81c3-664afbd77a71"; got != want {
+		t.Errorf("fetch names the envelope %s, want %s", got, want)
+	}
+	for envelope, want := range map[string]string{
+		"":                          "489f3250-1d6f-8913-b9f6-927146be57f9",
+		"a":                         "9bf5c400-de7c-823a-81c3-664afbd77a71",
+		`{"ciphertext":"abc"}`:      "f2885be8-8e11-845f-955e-ec2b01eff5ab",
+		strings.Repeat("x", 40_000): "0e9e2d0c-3fcf-875e-9cb6-053531b72670",
+	} {
+		if got := idOf(envelope); got != want {
+			t.Errorf("idOf(%.20q) = %s, want %s", envelope, got, want)
+		}
 	}
 }
 
