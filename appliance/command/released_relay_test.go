@@ -21,8 +21,7 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
@@ -189,7 +188,7 @@ func (h releasedHome) retrievalProof(t testing.TB, operation, subject string) ht
 		{"did", "X-Recipient-DID", releasedPayloadDID}, {"device_id", "X-Device-Id", ""},
 		{"service_id", "X-Service-Id", releasedPayloadDID + "#cache"}, {"cache_endpoint", "X-Cache-Endpoint", releasedURL},
 		{"key_id", "X-Key-Id", releasedPayloadDID + "#root"},
-		{"timestamp", "X-Timestamp", time.Now().UTC().Format(time.RFC3339)}, {"nonce", "X-Nonce", uuid.NewString()},
+		{"timestamp", "X-Timestamp", time.Now().UTC().Format(time.RFC3339)}, {"nonce", "X-Nonce", uuid.NewV4().String()},
 	} {
 		header.Set(line[1], line[2])
 		signed += "\n" + line[0] + "=" + line[2]

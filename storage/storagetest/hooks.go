@@ -8,8 +8,7 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/storage"
 )
@@ -125,7 +124,7 @@ func testAddSameID(t *testing.T, open Open) {
 	if err := b.Hooks.Add(t.Context(), again); err == nil {
 		t.Error("two deliveries were added with the same id")
 	}
-	for _, id := range []string{"", "no id", uuid.NewString(), d.ID + "0", "0fffffff" + d.ID[8:]} {
+	for _, id := range []string{"", "no id", uuid.NewV4().String(), d.ID + "0", "0fffffff" + d.ID[8:]} {
 		again.ID = id
 		if err := b.Hooks.Add(t.Context(), again); err == nil {
 			t.Errorf("a delivery was added with the id %q, which was never reserved", id)
@@ -140,7 +139,7 @@ func testAcknowledge(t *testing.T, open Open) {
 	one, two := b.deliver("one", "a"), b.deliver(body("two", 5000), "b")
 	b.deliver("three", "a")
 	b.acknowledge(0)
-	b.acknowledge(0, "", "no id", uuid.NewString(), one+"0", b.reserve("", "a").ID)
+	b.acknowledge(0, "", "no id", uuid.NewV4().String(), one+"0", b.reserve("", "a").ID)
 	b.acknowledge(2, one, two, one, "no id", two)
 	b.acknowledge(0, one, two)
 	b.wantDeliveries("three")
@@ -199,7 +198,7 @@ func testHookAfter(t *testing.T, open Open) {
 	b.wantDeliveriesAfter(ids[4])
 	b.deliver("5", "hook")
 	b.wantDeliveriesAfter(ids[4], "5")
-	for _, after := range []string{"no id", uuid.NewString(), ids[0] + "0", "g" + ids[0][1:]} {
+	for _, after := range []string{"no id", uuid.NewV4().String(), ids[0] + "0", "g" + ids[0][1:]} {
 		var got error
 		n := 0
 		for _, got = range b.Hooks.List(t.Context(), after) {

@@ -7,8 +7,7 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/storage"
 )
@@ -143,7 +142,7 @@ func testRemoveTwice(t *testing.T, open Open) {
 	ids := append(b.deposit("one", "ann"), b.deposit("two", "ann")...)
 	b.deposit("three", "ann")
 	b.remove(0, "ann")
-	b.remove(0, "ann", "", "no id", uuid.NewString(), "00000000-0000-0000-0000-000000000000", ids[0]+" ", "{"+ids[0]+"}")
+	b.remove(0, "ann", "", "no id", uuid.NewV4().String(), "00000000-0000-0000-0000-000000000000", ids[0]+" ", "{"+ids[0]+"}")
 	b.remove(2, "ann", ids[0], ids[1], ids[0], "no id", ids[1])
 	b.remove(0, "ann", ids...)
 	b.wantMail("ann", "three")

@@ -7,8 +7,7 @@ import (
 	"slices"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/storage"
 )
@@ -58,7 +57,7 @@ func testListAfter(t *testing.T, open Open) {
 func testListAfterOtherText(t *testing.T, open Open) {
 	b := open.open(t, nil)
 	anns, bobs := b.deposit("for ann", "ann"), b.deposit("for bob", "bob")
-	for _, after := range []string{bobs[0], uuid.NewString(), "no id", anns[0] + " ", "{" + anns[0] + "}"} {
+	for _, after := range []string{bobs[0], uuid.NewV4().String(), "no id", anns[0] + " ", "{" + anns[0] + "}"} {
 		var got error
 		n := 0
 		for _, got = range b.Mail.List(t.Context(), "ann", after) {

@@ -7,8 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/storage/durable"
@@ -54,7 +53,7 @@ func OpenFolder(path string, out io.Writer) (*Folder, error) {
 // Save writes the message to its file. If the file exists, Save leaves it alone: it
 // returns nil if the file holds the same bytes, else ErrTaken.
 func (f *Folder) Save(m client.Message) error {
-	if len(m.ID) != uuidChars || uuid.Validate(m.ID) != nil {
+	if _, err := uuid.Parse(m.ID); err != nil || len(m.ID) != uuidChars {
 		return fmt.Errorf("the relay sent the message id %.40q, want a UUID", m.ID)
 	}
 	file, err := f.root.Open(m.ID)

@@ -6,9 +6,8 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/google/uuid"
-
 	"github.com/holdmail/holdmail/appliance/client"
+	"github.com/holdmail/holdmail/appliance/internal/base/contentid"
 )
 
 // digest is the SHA-256 of an envelope.
@@ -49,7 +48,7 @@ func (o *Once) Save(m client.Message) error {
 	if err := cmp.Or(o.saveErr, o.syncErr); err != nil {
 		return err
 	}
-	m.ID = uuid.NewHash(sha256.New(), uuid.Nil, d[:], 8).String()
+	m.ID = contentid.Of(d)
 	if err := o.store.Save(m); err != nil {
 		if !errors.Is(err, ErrTaken) {
 			o.saveErr = err

@@ -15,8 +15,7 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/internal/hooks/eventfilter"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
@@ -49,7 +48,7 @@ func newTrial(relay string, key seal.Key, h Hook, eventType string, body []byte,
 	if err := h.checkTrial(sender, eventType); err != nil {
 		return r, "", err
 	}
-	event := signature.Event{URL: h.URL(cmp.Or(h.Relay, relay)), ID: uuid.NewString(), Body: body, Conditions: h.If, Type: eventType}
+	event := signature.Event{URL: h.URL(cmp.Or(h.Relay, relay)), ID: uuid.NewV4().String(), Body: body, Conditions: h.If, Type: eventType}
 	signedURL := event.URL
 	if !h.accepts("") {
 		event.URL += (&url.URL{Path: h.Paths[0]}).EscapedPath()

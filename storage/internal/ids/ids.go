@@ -7,8 +7,7 @@ package ids
 import (
 	"crypto/sha256"
 	"encoding/binary"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 const (
@@ -46,7 +45,8 @@ func (n Namer) ID(o Owner, sequence uint64) string {
 // id of this owner.
 func (n Namer) Sequence(o Owner, id string) (sequence uint64, ok bool) {
 	u, err := uuid.Parse(id)
-	if err != nil || u.String() != id || u.Version() != 4 || u.Variant() != uuid.RFC4122 {
+	isVersion4 := u[6]>>4 == 4 && u[8]>>6 == 0b10 // with the variant of RFC 9562
+	if err != nil || u.String() != id || !isVersion4 {
 		return 0, false
 	}
 	first, tag := binary.BigEndian.Uint64(u[:8]), binary.BigEndian.Uint64(u[8:])&tagBits

@@ -3,9 +3,10 @@ package ids_test
 import (
 	"crypto/rand"
 	"crypto/sha256"
+	"regexp"
 	"testing"
+	"uuid"
 
-	"github.com/google/uuid"
 	"pgregory.net/rapid"
 
 	"github.com/holdmail/holdmail/storage/internal/ids"
@@ -19,13 +20,14 @@ func newNamer() (n ids.Namer) {
 func ownerOf(name string) ids.Owner { return sha256.Sum256([]byte(name)) }
 
 func TestSequenceOfAnID(t *testing.T) {
+	version4 := regexp.MustCompile(`^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$`)
 	n := newNamer()
 	rapid.Check(t, func(r *rapid.T) {
 		q := rapid.Uint64Range(1, ids.Last).Draw(r, "sequence")
 		mine, other := ownerOf(rapid.String().Draw(r, "owner")), ownerOf(rapid.String().Draw(r, "other"))
 		id := n.ID(mine, q)
-		if u, err := uuid.Parse(id); err != nil || u.Version() != 4 || u.Variant() != uuid.RFC4122 || u.String() != id {
-			r.Fatalf("%s is not a version 4 UUID: %v", id, err)
+		if !version4.MatchString(id) {
+			r.Fatalf("%s is not a version 4 UUID", id)
 		}
 		if got, ok := n.Sequence(mine, id); !ok || got != q {
 			r.Fatalf("Sequence(%s) = %d, %v; want %d", id, got, ok, q)
@@ -42,7 +44,7 @@ func TestSequenceOfAnID(t *testing.T) {
 func TestRandomUUIDIsNotAnID(t *testing.T) {
 	n, o := newNamer(), ownerOf("ann")
 	for range 10_000 {
-		if _, ok := n.Sequence(o, uuid.NewString()); ok {
+		if _, ok := n.Sequence(o, uuid.NewV4().String()); ok {
 			t.Fatal("Sequence accepts a random UUID")
 		}
 	}

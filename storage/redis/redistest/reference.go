@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+	"uuid"
 
 	"github.com/gomodule/redigo/redis"
-	"github.com/google/uuid"
 )
 
 // Reference sends the commands that the reference service sends, one by one.
@@ -42,7 +42,7 @@ func (r Reference) send(t testing.TB, command string, args ...any) any {
 // Add adds a message to a mailbox.
 func (r Reference) Add(t testing.TB, recipient, envelope string) (id string) {
 	t.Helper()
-	id = uuid.NewString()
+	id = uuid.NewV4().String()
 	received := time.Now().UTC().Format("2006-01-02T15:04:05.000Z")
 	r.List(t, recipient) // it measures the mailbox first
 	r.send(t, "SET", "didcomm:msg:"+recipient+":"+id,

@@ -9,8 +9,7 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/internal/network/posting"
 	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
@@ -154,7 +153,8 @@ func (r receipt) messageIDs() []string {
 // isID reports whether text is a UUID in its usual form, as relays use it.
 func isID(text string) bool {
 	const length = 36
-	return len(text) == length && uuid.Validate(text) == nil
+	_, err := uuid.Parse(text)
+	return err == nil && len(text) == length
 }
 
 // confirms reports whether the relay has accepted the envelope for this recipient by name.

@@ -11,8 +11,7 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
@@ -111,12 +110,12 @@ func TestFullTablesFitIntoTheirMemory(t *testing.T) {
 	before := heap()
 	d := newDelays(firstRetry)
 	for i := range 20 * maxDelays { // a map grows while keys come and go
-		d.extend(queueKey{mailbox: uint64(i), target: 1}, unreachableBackoff, failure{envelope: uuid.NewString(), reason: fmt.Sprint(i, strings.Repeat("x", maxReasonBytes))}, 0, 0)
+		d.extend(queueKey{mailbox: uint64(i), target: 1}, unreachableBackoff, failure{envelope: uuid.NewV4().String(), reason: fmt.Sprint(i, strings.Repeat("x", maxReasonBytes))}, 0, 0)
 	}
 	queues := map[queueKey]*queue{}
 	for i := range maxQueues {
 		q := &queue{}
-		for q.add(uuid.NewString()) {
+		for q.add(uuid.NewV4().String()) {
 		}
 		queues[queueKey{mailbox: uint64(i), target: 1}] = q
 	}

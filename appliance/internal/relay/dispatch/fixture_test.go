@@ -17,8 +17,7 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
@@ -62,7 +61,7 @@ func (o *other) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	accept(w)
 }
 
-func accept(w io.Writer) { fmt.Fprintf(w, `{"ids":[%q]}`, uuid.NewString()) }
+func accept(w io.Writer) { fmt.Fprintf(w, `{"ids":[%q]}`, uuid.NewV4().String()) }
 
 func answering(code int) func(http.ResponseWriter, *http.Request, string) {
 	return func(w http.ResponseWriter, _ *http.Request, _ string) {

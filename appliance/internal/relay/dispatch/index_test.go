@@ -10,8 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/appliance/policy"
@@ -247,7 +246,7 @@ type endlessNotes struct {
 
 func (e endlessNotes) Notes(context.Context, string) iter.Seq2[storage.NotedEnvelope, error] {
 	return func(yield func(storage.NotedEnvelope, error) bool) {
-		for i := 0; yield(storage.NotedEnvelope{ID: uuid.NewString(), Note: e.note(i), Left: time.Hour}, nil); i++ {
+		for i := 0; yield(storage.NotedEnvelope{ID: uuid.NewV4().String(), Note: e.note(i), Left: time.Hour}, nil); i++ {
 		}
 	}
 }

@@ -6,8 +6,7 @@ package openpayload
 
 import (
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/policy"
 )

@@ -11,7 +11,7 @@ import (
 // The protected header is {"enc":"A256GCM"}.
 const envelopeFor = `{"protected":"eyJlbmMiOiJBMjU2R0NNIn0","recipients":[{"header":{"kid":"KID"}}],"ciphertext":"AAAA"}`
 
-var uuid = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+var uuidForm = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
 func TestDepositAcceptsEveryFormOfAnEnvelope(t *testing.T) {
 	r := startRelay(t)
@@ -62,7 +62,7 @@ func TestDepositAcceptsEveryFormOfAnEnvelope(t *testing.T) {
 			}
 			var filed struct{ IDs []string }
 			decode(t, r.post(t, "/api/v1/messages", tt.contentType, body), &filed)
-			if len(filed.IDs) != 1 || !uuid.MatchString(filed.IDs[0]) {
+			if len(filed.IDs) != 1 || !uuidForm.MatchString(filed.IDs[0]) {
 				t.Fatalf("filed under %q, want one UUID", filed.IDs)
 			}
 			wantMail(t, r, w, want)

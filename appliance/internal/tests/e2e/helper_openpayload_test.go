@@ -14,8 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"uuid"
 
-	newid "github.com/google/uuid"
 	"github.com/mr-tron/base58"
 )
 
@@ -166,13 +166,13 @@ func (o payloadOwner) putRules(t testing.TB, r *relay, s scope, rules ...extra) 
 func (o payloadOwner) envelope(size int, members extra) string {
 	ciphertext := make([]byte, size)
 	rand.Read(ciphertext)
-	head := jsonText(merged(extra{"message_id": newid.NewString(), "to": o.DID}, members))
+	head := jsonText(merged(extra{"message_id": uuid.NewV4().String(), "to": o.DID}, members))
 	return head[:len(head)-1] + `, "payload":{"ciphertext_b64":"` + base64.StdEncoding.EncodeToString(ciphertext) + `"}}`
 }
 
 // chunks returns a set of chunks, and its id.
 func (o payloadOwner) chunks(total, size int) (set []string, group string) {
-	group = newid.NewString()
+	group = uuid.NewV4().String()
 	for i := range total {
 		set = append(set, o.envelope(size, extra{"message_group_id": group, "sequence_number": i, "total_chunks": total}))
 	}
@@ -210,7 +210,7 @@ func (o payloadOwner) archive(r *relay) payloadShelf { return payloadShelf{o, r,
 func (s payloadShelf) request(path, operation, subject string) request {
 	p := merged(extra{
 		"did": s.DID, "device_id": "", "service_id": s.DID + "#" + s.name, "cache_endpoint": s.relay.publicURL(), "key_id": s.DID + "#root",
-		"timestamp": time.Now().UTC().Format(time.RFC3339), "nonce": newid.NewString(),
+		"timestamp": time.Now().UTC().Format(time.RFC3339), "nonce": uuid.NewV4().String(),
 	}, s.changed)
 	q := request{Method: http.MethodGet, Path: "/" + s.name + path, Header: map[string]string{"X-Recipient-DID": s.DID}}
 	text := fmt.Sprintf("openpayload:%s:retrieval-proof:v1\noperation=%s\ndid=%s\n", s.name, operation, s.DID)

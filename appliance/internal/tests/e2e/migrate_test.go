@@ -13,8 +13,7 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	newid "github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/storage/redis/redistest"
 )
@@ -31,7 +30,7 @@ func startRedis(t testing.TB, settings ...string) *redistest.Server {
 func fileAsReference(t testing.TB, s *redistest.Server, w wallet, packed []byte) {
 	t.Helper()
 	const ttl = 7 * 24 * 60 * 60
-	id := newid.NewString()
+	id := uuid.NewV4().String()
 	quoted, err := json.Marshal(string(packed))
 	if err != nil {
 		t.Fatal(err)

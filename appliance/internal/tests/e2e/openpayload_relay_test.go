@@ -8,8 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-
-	newid "github.com/google/uuid"
+	"uuid"
 )
 
 func TestOpenPayloadIsOffByDefault(t *testing.T) {
@@ -25,7 +24,7 @@ func TestOpenPayloadIsOffByDefault(t *testing.T) {
 func TestOpenPayloadRefusals(t *testing.T) {
 	t.Parallel()
 	r := startRelay(t, withOpenPayload, "HOLDMAIL_PUBLIC_URL=https://relay.example")
-	ann, homeless, id := withCacheAt(t, r), newPayloadOwner(), extra{"message_id": newid.NewString()}
+	ann, homeless, id := withCacheAt(t, r), newPayloadOwner(), extra{"message_id": uuid.NewV4().String()}
 	homeless.register(t, r)
 	small := merged(rule("small", extra{"type": "BaseDidDelivery/v1"}), extra{"constraint_overrides": extra{"max_http_envelope_bytes": 1000}})
 	ann.setRules(t, r, rule("ads", reject(451)), small)

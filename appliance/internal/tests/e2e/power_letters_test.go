@@ -75,7 +75,7 @@ func envelopesIn(t testing.TB, folder string) map[string]string {
 		if strings.Contains(path, "/seen/") {
 			_, id, _ = strings.Cut(id, "-")
 		}
-		if uuid.MatchString(id) {
+		if uuidForm.MatchString(id) {
 			envelopes[id] = content
 		}
 	}

@@ -10,8 +10,7 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // foreign is a relay of another make, which ignores the headers of holdmail. It takes each envelope once. It keeps the
@@ -59,7 +58,7 @@ func (f *foreign) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	var ids []string
 	for range to {
-		ids = append(ids, uuid.NewString())
+		ids = append(ids, uuid.NewV4().String())
 	}
 	code := cmp.Or(m.codeAfter(string(body)), "accepted")
 	text, _ := json.Marshal(ids)

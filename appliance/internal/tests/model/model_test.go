@@ -15,8 +15,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
@@ -129,13 +128,13 @@ func (w *world) compose(r *node, u *user, group []*user) (m *message, path strin
 	if alias := pick(w, aliases...); w.aliases[r.host][alias] == u {
 		to, m.alias = alias, alias
 	}
-	chunks, setID := pick(w, 1, 1, 1, 2), uuid.NewString()
+	chunks, setID := pick(w, 1, 1, 1, 2), uuid.NewV4().String()
 	for i := range chunks {
 		set := ""
 		if chunks > 1 {
 			set = fmt.Sprintf(`"message_group_id":%q,"sequence_number":%d,"total_chunks":%d,`, setID, i, chunks)
 		}
-		m.bodies = append(m.bodies, fmt.Sprintf(`{"message_id":%q,"to":%q,%s"payload":{"name":%q}}`, uuid.NewString(), to, set, m.name))
+		m.bodies = append(m.bodies, fmt.Sprintf(`{"message_id":%q,"to":%q,%s"payload":{"name":%q}}`, uuid.NewV4().String(), to, set, m.name))
 	}
 	return m, "/relay"
 }

@@ -9,8 +9,7 @@ import (
 	"io"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
@@ -133,7 +132,7 @@ func (u *user) fetchParcels(r *node, archive bool) (bodies []string, acknowledge
 	if archive {
 		name = openpayload.Archive
 	}
-	p := proof.Proof{DID: u.did, Service: "#cache", Endpoint: "https://" + r.host, Key: "#root", Timestamp: time.Now().Format(time.RFC3339), Nonce: uuid.NewString()}
+	p := proof.Proof{DID: u.did, Service: "#cache", Endpoint: "https://" + r.host, Key: "#root", Timestamp: time.Now().Format(time.RFC3339), Nonce: uuid.NewV4().String()}
 	p.Signature = u.sign(fmt.Appendf(nil,
 		"openpayload:%s:retrieval-proof:v1\noperation=summary\ndid=%s\ndevice_id=\nservice_id=%s\ncache_endpoint=%s\nkey_id=%s\ntimestamp=%s\nnonce=%s\nsubject=*",
 		name, p.DID, p.Service, p.Endpoint, p.Key, p.Timestamp, p.Nonce))

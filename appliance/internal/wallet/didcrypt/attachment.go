@@ -7,8 +7,7 @@ import (
 	"encoding/json/jsontext"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // MaxAttachments is how many attachments a message can have.
@@ -63,7 +62,7 @@ func (d *attachmentData) UnmarshalJSONFrom(in *jsontext.Decoder) error {
 
 func (a Attachment) plain() plainAttachment {
 	p := plainAttachment{
-		ID: loose(cmp.Or(a.ID, uuid.NewString())), Filename: loose(a.Filename), MediaType: loose(a.MediaType), Description: loose(a.Description),
+		ID: loose(cmp.Or(a.ID, uuid.NewV4().String())), Filename: loose(a.Filename), MediaType: loose(a.MediaType), Description: loose(a.Description),
 		Format: loose(a.Format), Modified: momentOf(a.Modified),
 	}
 	switch {

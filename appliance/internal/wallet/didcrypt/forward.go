@@ -4,8 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/did"
 )
@@ -135,7 +134,7 @@ func (h hop) forward(envelope []byte, next string) ([]byte, error) {
 		return nil, err
 	}
 	wrapped, _, err := anoncryptFor(Message{
-		ID: uuid.NewString(), Type: forwardType, To: []string{string(h.did)}, Body: body,
+		ID: uuid.NewV4().String(), Type: forwardType, To: []string{string(h.did)}, Body: body,
 		Attachments: []Attachment{{MediaType: MediaType, Content: envelope, JSON: true}}, // Veramo reads no base64 here
 	}, header{}, h.keys)
 	return wrapped, err

@@ -3,8 +3,7 @@ package didcrypt
 import (
 	"encoding/json/jsontext"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/did"
 )
@@ -46,7 +45,7 @@ type basicBody struct {
 // Basic returns a message with a text and a new id. From is "" for an anonymous message.
 func Basic(from, to did.ID, text string, now time.Time) Message {
 	body, _ := encode(basicBody{&text}) // a string can always be encoded
-	return Message{ID: uuid.NewString(), Type: BasicType, From: string(from), To: []string{string(to)}, Created: now, Body: body}
+	return Message{ID: uuid.NewV4().String(), Type: BasicType, From: string(from), To: []string{string(to)}, Created: now, Body: body}
 }
 
 // Text returns the text of a basic message, or of any other that has its text in the same place.

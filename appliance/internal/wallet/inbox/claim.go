@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/contentid"
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
@@ -121,7 +122,7 @@ func idsOf(files [][]didcrypt.PartLink) [][]string {
 	for i, links := range files {
 		ids[i] = make([]string, len(links))
 		for j, link := range links {
-			if id := idOfDigest(link.Digest); !isUsed[id] {
+			if id := contentid.Of(link.Digest); !isUsed[id] {
 				ids[i][j], isUsed[id] = id, true
 			}
 		}

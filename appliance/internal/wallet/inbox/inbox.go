@@ -22,8 +22,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/client/pickup"
 	"github.com/holdmail/holdmail/appliance/internal/base/times"
@@ -167,7 +166,7 @@ func (e Entry) seenName() string { return fmt.Sprintf("%06d-%s", e.Number, e.ID)
 func parseSeen(name string) (Entry, bool) {
 	digits, id, _ := strings.Cut(name, "-")
 	number, err := strconv.Atoi(digits)
-	return Entry{Number: number, ID: id}, err == nil && uuid.Validate(id) == nil
+	return Entry{Number: number, ID: id}, err == nil && isID(id)
 }
 
 // ShowNew calls show for each new entry, oldest first. An entry stays new until show has returned nil for it. It stops
@@ -269,7 +268,12 @@ func (in Inbox) list(folder string, parse func(name string) (Entry, bool)) (entr
 }
 
 func isEnvelope(f fs.DirEntry, id string) bool {
-	return uuid.Validate(id) == nil && f.Type().IsRegular()
+	return isID(id) && f.Type().IsRegular()
+}
+
+func isID(name string) bool {
+	_, err := uuid.Parse(name)
+	return err == nil
 }
 
 // lock waits until no other process shows new mail.

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/contentid"
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/storage/durable"
@@ -145,7 +146,7 @@ func isIntact(id string, e Entry) bool {
 	defer f.Close()
 	hash := sha256.New()
 	_, err = io.Copy(hash, f)
-	return err == nil && idOfDigest([sha256.Size]byte(hash.Sum(nil))) == id
+	return err == nil && contentid.Of([sha256.Size]byte(hash.Sum(nil))) == id
 }
 
 // HasRepeats reports whether SortOutRepeats has work.
@@ -184,5 +185,5 @@ func originalOf(repeat Entry) string {
 	if !ok {
 		return ""
 	}
-	return idOfDigest(digest)
+	return contentid.Of(digest)
 }

@@ -11,10 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/google/uuid"
-
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/pickup"
+	"github.com/holdmail/holdmail/appliance/internal/base/contentid"
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
@@ -221,9 +220,5 @@ func idOf(envelope string) string {
 		hash.Write(buffer[:n])
 		envelope = envelope[n:]
 	}
-	return idOfDigest([sha256.Size]byte(hash.Sum(nil)))
-}
-
-func idOfDigest(sum [sha256.Size]byte) string {
-	return uuid.NewHash(sha256.New(), uuid.Nil, sum[:], 8).String()
+	return contentid.Of([sha256.Size]byte(hash.Sum(nil)))
 }

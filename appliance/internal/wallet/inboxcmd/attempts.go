@@ -7,8 +7,7 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
@@ -89,7 +88,7 @@ func (l *attempts) find(token string) *attempt {
 
 // prepare checks a draft, asks the recipient's relay if its files are large, and issues a token. It sends nothing.
 func (s *server) prepare(d draft) (ticket, error) {
-	a := &attempt{token: uuid.NewString()}
+	a := &attempt{token: uuid.NewV4().String()}
 	if err := s.plan(a, d); err != nil {
 		refusal := s.report(a, sent.NotSent, err)
 		return ticket{a.token, refusal.Reason, refusal.Limit}, nil

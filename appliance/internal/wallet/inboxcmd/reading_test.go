@@ -13,8 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
 
@@ -254,7 +254,7 @@ func TestASummaryServesAllButTheOpenMessage(t *testing.T) {
 	first := o.state("").Rows[0]
 	want(t, "the bytes of the file", o.open(id).Files[0].Bytes, 50_000)
 
-	envelope, orphan := filepath.Join(string(o.mail), "new", id), o.mail.SummaryFile(inbox.Entry{ID: uuid.NewString()})
+	envelope, orphan := filepath.Join(string(o.mail), "new", id), o.mail.SummaryFile(inbox.Entry{ID: uuid.NewV4().String()})
 	must(t, errors.Join(os.WriteFile(envelope, make([]byte, 100_000), 0o600), os.WriteFile(orphan, nil, 0o600)))
 	again := newOwner(t, func(f *receiving.FetchFlags) { *f = o.flags })
 	want(t, "the search", again.list("may harbour greetings"), describe(first))

@@ -3,8 +3,7 @@ package letter
 import (
 	"crypto/sha256"
 	"fmt"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
@@ -31,7 +30,7 @@ func (o *Opener) SortOutRepeats() error {
 // random id keeps a stranger from making an anonymous message with that digest, so a message without one has the digest "".
 func digestOf(opened didcrypt.Opened) string {
 	m, hash := opened.Message, sha256.New()
-	if id, err := uuid.Parse(m.ID); err != nil || id.Version() != 4 {
+	if id, err := uuid.Parse(m.ID); err != nil || id[6]>>4 != 4 { // version 4 is the random one
 		return ""
 	}
 	fmt.Fprintf(hash, "%d %q %q %q %q %q %q %q", opened.Proof, opened.Sender, m.ID, m.Type, m.From, m.Thread, m.FromPrior, m.Body)

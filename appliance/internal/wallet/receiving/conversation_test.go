@@ -11,8 +11,7 @@ import (
 	"slices"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
@@ -247,7 +246,7 @@ func BenchmarkTenThousandMessages(b *testing.B) {
 		if i%100 == 0 {
 			from = ann
 		}
-		r.put(filepath.Join("seen", fmt.Sprintf("%06d-%s", i+1, uuid.NewString())), r.seal(from, "Lunch at noon?"))
+		r.put(filepath.Join("seen", fmt.Sprintf("%06d-%s", i+1, uuid.NewV4().String())), r.seal(from, "Lunch at noon?"))
 	}
 	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
 	must(b, err)

@@ -6,8 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"uuid"
 
-	"github.com/google/uuid"
 	"pgregory.net/rapid"
 
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
@@ -33,7 +33,7 @@ func exceedBound(h *history) (end func()) {
 
 // fillBound adds a new loose part that takes all the room of loose parts, and returns its path.
 func (r *reader) fillBound() string {
-	junk := filepath.Join(r.mail(), "parts", uuid.NewString())
+	junk := filepath.Join(r.mail(), "parts", uuid.NewV4().String())
 	must(r.t, os.MkdirAll(filepath.Dir(junk), 0o700))
 	must(r.t, os.WriteFile(junk, nil, 0o600))
 	must(r.t, os.Truncate(junk, maxLooseRoom)) // a hole takes no room

@@ -4,13 +4,12 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 func TestOldPartsAboveTheBoundGoAfterAnyFetch(t *testing.T) {
 	r := newReader(t)
-	oldest, newest := filepath.Join("parts", uuid.NewString()), filepath.Join("parts", uuid.NewString())
+	oldest, newest := filepath.Join("parts", uuid.NewV4().String()), filepath.Join("parts", uuid.NewV4().String())
 	r.put(oldest, nil)
 	must(t, os.Truncate(filepath.Join(r.mail(), oldest), maxLooseRoom)) // a hole takes no room
 	r.age()

@@ -11,8 +11,7 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
@@ -97,7 +96,7 @@ func (r *reader) seal(from *identity.Identity, text string, changes ...func(*did
 
 // get saves a new letter, as a fetch does.
 func (r *reader) get(from *identity.Identity, text string, changes ...func(*didcrypt.Message)) {
-	r.put(filepath.Join("new", uuid.NewString()), r.seal(from, text, changes...))
+	r.put(filepath.Join("new", uuid.NewV4().String()), r.seal(from, text, changes...))
 }
 
 func (r *reader) put(name string, envelope []byte) {

@@ -7,8 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
@@ -233,7 +232,7 @@ func TestAForgedRepeatSuppressesNoEnvelopeOfTheMessageThatItNames(t *testing.T) 
 		content  string
 		victims  string
 	}{
-		"another id":       {forge: func(m *didcrypt.Message) { m.ID = uuid.NewString() }, victims: "wp"},
+		"another id":       {forge: func(m *didcrypt.Message) { m.ID = uuid.NewV4().String() }, victims: "wp"},
 		"an id to guess":   {id: "1", victims: "wp"},
 		"a claimed sender": {isProved: true, victims: "wp"},
 		"another text":     {forge: func(m *didcrypt.Message) { m.Body = []byte(`{"content":"no"}`) }, victims: "wp"},

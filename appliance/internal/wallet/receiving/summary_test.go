@@ -7,8 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
@@ -77,7 +76,7 @@ func TestWhichEnvelopesGetNoSummary(t *testing.T) {
 	r.get(nil, "long name", func(m *didcrypt.Message) {
 		m.Attachments = []didcrypt.Attachment{{Filename: strings.Repeat("x", 70_000)}}
 	})
-	r.put(filepath.Join("new", uuid.NewString()), make([]byte, 100_000))
+	r.put(filepath.Join("new", uuid.NewV4().String()), make([]byte, 100_000))
 	r.read(t, "ben")
 	r.wantSummaries(0)
 }

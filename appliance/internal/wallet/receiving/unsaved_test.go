@@ -7,8 +7,7 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
@@ -77,7 +76,7 @@ func TestAnUnsavedMessageGoesByItsNumber(t *testing.T) {
 func TestStrangersGetFewMarksAndFewTries(t *testing.T) {
 	r := newReader(t)
 	for range 990 {
-		r.put("unopened/"+uuid.NewString()+".unsaved", nil)
+		r.put("unopened/"+uuid.NewV4().String()+".unsaved", nil)
 	}
 	r.now = time.Now().Add(-time.Hour)
 	for range 11 {

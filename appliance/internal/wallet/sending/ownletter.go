@@ -8,8 +8,7 @@ import (
 	"os"
 	"sync"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
@@ -181,7 +180,7 @@ func (o *ownLetter) packAnew(ctx context.Context) error {
 		o.save()
 		return nil
 	}
-	o.draft.id = cmp.Or(o.draft.id, uuid.NewString())
+	o.draft.id = cmp.Or(o.draft.id, uuid.NewV4().String())
 	o.addHeader(ctx)
 	c := o.chooseOnce(ctx)
 	if c.shape == unfitting {

@@ -6,8 +6,7 @@ import (
 	"crypto/sha256"
 	"hash"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload"
 	"github.com/holdmail/holdmail/storage"
@@ -49,11 +48,11 @@ type Upload struct {
 
 // NewUpload begins an upload, which calls reserve before it allocates memory. The caller must call Close.
 func (s *Store) NewUpload(ctx context.Context, from storage.Source, reserve func(bytes int64) error) (*Upload, error) {
-	source, errSource := s.Table.SourceName(ctx, from)
-	id, errID := uuid.NewV7() // new bodies are next to each other
-	if err := cmp.Or(errSource, errID); err != nil {
+	source, err := s.Table.SourceName(ctx, from)
+	if err != nil {
 		return nil, err
 	}
+	id := uuid.NewV7() // new bodies are next to each other
 	return &Upload{store: s, ctx: ctx, reserve: reserve, digest: sha256.New(), stored: Body{ID: id.String(), Source: source}}, nil
 }
 

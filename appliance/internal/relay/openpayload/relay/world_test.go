@@ -10,8 +10,7 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
@@ -149,7 +148,7 @@ func (w *world) refuse(o owner, persona string, code int, dids ...string) {
 }
 
 func envelopeFor(to string) string {
-	return fmt.Sprintf(`{"message_id":%q,"to":%q,"payload":{}}`, uuid.NewString(), to)
+	return fmt.Sprintf(`{"message_id":%q,"to":%q,"payload":{}}`, uuid.NewV4().String(), to)
 }
 
 func (w *world) accept(envelope string, labels mailbox.Labels) (parcel.Receipt, error) {
