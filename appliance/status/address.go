@@ -181,12 +181,8 @@ type Renewal struct {
 // less than 30 days. Renewal usually begins when a third is left.
 func (c Certificate) Overdue(now time.Time) bool {
 	const day = 24 * time.Hour
-	if c.Expires == nil {
+	if c.Starts == nil || c.Expires == nil {
 		return false
 	}
-	margin := 7 * day // older relays do not report the start
-	if c.Starts != nil {
-		margin = min(c.Expires.Sub(*c.Starts)/6, 30*day)
-	}
-	return c.Expires.Sub(now) < margin
+	return c.Expires.Sub(now) < min(c.Expires.Sub(*c.Starts)/6, 30*day)
 }

@@ -131,10 +131,15 @@ func TestAPollAsksForNoMoreThanTheRelayTakes(t *testing.T) {
 	}
 }
 
-func TestAPollThatReachesAnOlderRelayThanTheStatusAsksForLess(t *testing.T) {
+func TestPullGoesOnWhenItsRelayReturnsToRelease12(t *testing.T) {
 	h := newSite(t, "")
-	h.relay.set(func() { h.relay.losses, h.relay.isOld = `,"maxBatch":64`, true })
+	h.relay.set(func() { h.relay.losses = `,"maxBatch":64` })
+	_, stop := h.start(nil)
+	eventually(h, "a poll for 64 deliveries", func() bool { return inspect(h.relay, func() int { return h.relay.asked }) == 64 })
+	h.relay.set(func() { h.relay.losses, h.relay.isOld = "", true })
+	eventually(h, "a poll for 16 deliveries", func() bool { return inspect(h.relay, func() int { return h.relay.asked }) == 16 })
 	h.push("v1")
-	h.mustPullOnce()
+	h.awaitAcks(1)
+	stop()
 	h.expect("v1", "v1")
 }

@@ -144,10 +144,6 @@ func (p *Pull) checkRegistered(b batch, told string) {
 
 // polled handles the result of a poll.
 func (p *Pull) polled(ctx context.Context, deliveries []sealed, err error, took time.Duration) {
-	if p.polls.max > usualBatch && isBadRequest(err) { // the poll has reached an older relay than the status did
-		p.Relay.maxBatch.Store(0)
-		return
-	}
 	if len(deliveries) == 0 {
 		err = cmp.Or(err, p.polls.full)
 	}

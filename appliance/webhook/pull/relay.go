@@ -307,11 +307,6 @@ type refused struct {
 // Answer returns the response and the start of its body, from which doctor tells the cause.
 func (r refused) Answer() (*http.Response, []byte) { return r.response, r.body }
 
-func isBadRequest(err error) bool {
-	r, ok := errors.AsType[refused](err)
-	return ok && r.response.StatusCode == http.StatusBadRequest
-}
-
 // cleaned is an error with a text that is safe to print.
 type cleaned struct {
 	text  string

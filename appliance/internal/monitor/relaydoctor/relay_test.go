@@ -31,7 +31,7 @@ func healthy() status.Snapshot {
 		Backup:       &status.Backup{Time: *in(-7 * 24 * time.Hour)},
 		Gatekeeper:   &status.Gatekeeper{URL: "http://localhost:4224", Answered: in(-time.Minute)},
 		Tor:          &status.Tor{Proxy: "127.0.0.1:9050"},
-		Certificates: []status.Certificate{{Domain: "relay.example", Expires: in(7 * 24 * time.Hour)}},
+		Certificates: []status.Certificate{{Domain: "relay.example", Starts: in(-35 * 24 * time.Hour), Expires: in(7 * 24 * time.Hour)}},
 		Refusals:     []status.Refusal{{Status: 429, Reason: "mailbox full", Count: 9}},
 	}
 }
@@ -54,7 +54,7 @@ func TestRelayFindsEachProblem(t *testing.T) {
 		{"does not know its own address", "holdmail tor --write", func(s *status.Snapshot) { s.Endpoint = "" }},
 		{"there is no certificate for relay.example yet", "port 443", func(s *status.Snapshot) { s.Certificates[0].Expires = nil }},
 		{"the certificate for relay.example has expired", "port 443", func(s *status.Snapshot) { s.Certificates[0].Expires = in(0) }},
-		{"expires on 2026-05-11, and has not been renewed", "port 443", func(s *status.Snapshot) { s.Certificates[0].Expires = in(7*24*time.Hour - 1) }},
+		{"expires on 2026-05-11, and has not been renewed", "port 443", func(s *status.Snapshot) { s.Certificates[0].Expires = in(7*24*time.Hour - time.Second) }},
 		{"Tor cannot be reached: refused", "restart tor", func(s *status.Snapshot) { s.Tor.ProxyProblem = "refused" }},
 		{"the Gatekeeper does not answer: refused", "ARCHON_GATEKEEPER_URL", func(s *status.Snapshot) { s.Gatekeeper.Problem = "refused" }},
 		{"cannot be counted: closed", "log", func(s *status.Snapshot) { s.Webhooks.Problem = "closed" }},
