@@ -58,7 +58,7 @@ func (r *Record) countExpired(ctx context.Context) error {
 		}
 		return events
 	})
-	return cmp.Or(errRemove, err, r.absorbTurnedAway(ctx))
+	return cmp.Or(errRemove, err, r.migrateTurnedAway(ctx))
 }
 
 // mailEvents returns the events for a message that has expired in a mailbox that was fetched up to a position.

@@ -3,13 +3,11 @@ package losses
 import (
 	"context"
 	"encoding/hex"
-	"encoding/json"
 	"net/http"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/table"
 )
 
 // HookRefused counts a request to a registered hook that the relay has answered with 413, 429 or 503, and perhaps for lack
@@ -63,25 +61,4 @@ func (r *Record) Hooks(ctx context.Context) (all []OfHook, err error) {
 		}
 	}
 	return all, err
-}
-
-// turnedAwayRows begins the keys of the rows in which older relays count refused requests, one for each home computer.
-const turnedAwayRows = table.Local + "turned away/"
-
-// absorbTurnedAway takes over these counts. An older relay on the same Redis server may still write some.
-func (r *Record) absorbTurnedAway(ctx context.Context) error {
-	return r.tally.Absorb(ctx, turnedAwayRows, func(row storage.Row, _ func(string) counts) (events []event) {
-		var entries []struct {
-			Hook        []byte
-			Status      int
-			Count, Last int64
-		}
-		_ = json.Unmarshal(row.Value, &entries) // a damaged row is removed
-		for _, e := range entries {
-			if len(e.Hook) == len(storage.Hook{}) {
-				events = append(events, ofHook(storage.Hook(e.Hook), refusals(e.Status, count{e.Count, e.Last})))
-			}
-		}
-		return events
-	})
 }

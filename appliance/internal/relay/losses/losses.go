@@ -69,7 +69,8 @@ type Record struct {
 	tally    *tally.Tally[counts]
 	fetches  fetches
 
-	updating turn
+	updating turn // guards migrated
+	migrated bool
 
 	inspecting turn               // guards inspected and origin
 	inspected  map[did.ID]waiting // of the listed owners

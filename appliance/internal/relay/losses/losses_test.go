@@ -291,17 +291,28 @@ func TestMailThatIsRemovedAfterItsFetchLeavesNoRecord(t *testing.T) {
 	}
 }
 
-func TestTheRefusalsThatTheReleaseCountedAreKept(t *testing.T) {
+func TestTheRefusalsThatRelease3CountedAreMigratedAtTheStart(t *testing.T) {
 	w := newWorld(t, 20)
 	hook := storage.Hook{7}
 	row := fmt.Appendf(nil, `[{"hook":%q,"status":413,"count":5,"last":1700000000000,"until":604800000000000}]`, base64.StdEncoding.EncodeToString(hook[:]))
-	w.must(w.Rows.Change(t.Context(), storage.RowChange{Set: []storage.Row{{Key: "#turned away/0102030405060708", Value: row}}}))
-	want := []OfHook{{hook, 413, status.Loss{Count: 5, Last: time.UnixMilli(1700000000000).UTC()}}}
-	for range 2 {
+	write := func() {
+		w.must(w.Rows.Change(t.Context(), storage.RowChange{Set: []storage.Row{{Key: "#turned away/0102030405060708", Value: row}}}))
+	}
+	wantCount := func(when string, n int64) {
+		t.Helper()
+		want := []OfHook{{hook, 413, status.Loss{Count: n, Last: time.UnixMilli(1700000000000).UTC()}}}
 		if got, err := w.Hooks(t.Context()); !slices.Equal(got, want) || err != nil {
-			t.Errorf("Hooks = %+v, %v; want %+v", got, err, want)
+			t.Errorf("%s: Hooks = %+v, %v; want %+v", when, got, err, want)
 		}
 	}
+	write()
+	wantCount("at the start", 5)
+	w.restart()
+	wantCount("after a restart", 5)
+	write()
+	wantCount("with a row that has come since the start", 5)
+	w.restart()
+	wantCount("at the next start", 10)
 }
 
 func TestTheLogTellsOfNewLossesOnceAnHour(t *testing.T) {
