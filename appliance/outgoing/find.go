@@ -9,7 +9,6 @@ import (
 	"os"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/internal/base/phrase"
 	"github.com/holdmail/holdmail/appliance/internal/base/torsocks"
 )
 
@@ -78,7 +77,7 @@ type closedError struct {
 	cause     error
 }
 
-func (e closedError) Error() string { return "nothing " + phrase.ListensAt + " " + e.addresses }
+func (e closedError) Error() string { return "nothing listens at " + e.addresses }
 
 func (e closedError) Unwrap() error { return e.cause }
 

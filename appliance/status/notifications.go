@@ -15,9 +15,10 @@ const (
 type Notifications struct {
 	Of          string     `json:"of"` // ListedURLs or ClientURLs
 	Sent        int64      `json:"sent"`
-	Failed      int64      `json:"failed"`           // each try counts
-	Failing     int        `json:"failing"`          // mailboxes whose last call has failed; for clients, those with mail in the last day
-	Reason      string     `json:"reason,omitempty"` // the cause of the last failure
+	Failed      int64      `json:"failed"`            // each try counts
+	Failing     int        `json:"failing"`           // mailboxes whose last call has failed; for clients, those with mail in the last day
+	Reason      string     `json:"reason,omitempty"`  // the cause of the last failure
+	Limited     bool       `json:"limited,omitempty"` // that cause is the service's limit on calls
 	LastFailure *time.Time `json:"lastFailure,omitempty"`
 	HeldUntil   *time.Time `json:"heldUntil,omitempty"` // some calls wait until then, because a service is at its limit
 	NoProxy     bool       `json:"noProxy,omitempty"`   // some calls must go through Tor, and there is no proxy, so they are not made

@@ -28,8 +28,19 @@ type Gap struct {
 type Refusal struct {
 	Status int    `json:"status"` // the HTTP status; 0 for several
 	Reason string `json:"reason"` // the text that clients got
+	Hiding Hiding `json:"hiding,omitempty"`
 	Count  int64  `json:"count"`
 }
+
+// Hiding says how a request has failed because the relay hides its IP address. It is empty for any other cause.
+type Hiding string
+
+const (
+	// HidingForbids means that the relay does not do what was asked while it hides.
+	HidingForbids Hiding = "forbidden"
+	// HidingUsesTor means that a call through Tor has failed, which might have worked without Tor.
+	HidingUsesTor Hiding = "tor"
+)
 
 // Written is how much the relay has written to its disks today.
 type Written struct {

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
-	"github.com/holdmail/holdmail/appliance/internal/base/phrase"
 )
 
 // AboutDenied advises chown only for the data folder. Other programs of the host may need another mount, such as certificates.
@@ -38,7 +37,7 @@ func isRootlessPodman(root fs.FS) bool {
 	return (err == nil || os.Getenv("container") == "podman") && singleID().Match(ids)
 }
 
-var loopback = lazy.Regexp(`(dial tcp|` + phrase.ListensAt + `) (127\.0\.0\.1|localhost|\[::1\]):`)
+var loopback = lazy.Regexp(`(dial tcp|listens at) (127\.0\.0\.1|localhost|\[::1\]):`)
 
 // AboutLoopback returns more advice for a problem in which a container has called its own loopback in vain, or else "".
 func AboutLoopback(problem string) string {

@@ -32,3 +32,18 @@ func TestRootlessPodmanIsToldFromOtherEngines(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAFailedCallOfTheLoopbackIsRecognized(t *testing.T) {
+	for problem, want := range map[string]bool{
+		"dial tcp 127.0.0.1:6379: connect: connection refused":              true,
+		"an onion address needs Tor, and nothing listens at localhost:9050": true,
+		"no program listens at [::1]:3000":                                  true,
+		"dial tcp 10.0.0.2:6379: connect: connection refused":               false,
+		"another program uses the relay's address, 127.0.0.1:4236":          false,
+		"the relay at http://127.0.0.1:4236 has another key":                false,
+	} {
+		if got := loopback().MatchString(problem); got != want {
+			t.Errorf("%q matches: %t, want %t", problem, got, want)
+		}
+	}
+}

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/internal/base/phrase"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/runnable"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/target"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
@@ -158,7 +157,7 @@ func (f *findings) target(ctx context.Context, h Computer, p *program) {
 		if step, ok := errors.AsType[*net.OpError](err); ok && step.Op == "proxyconnect" {
 			do = "start Tor"
 		} else if neterr.IsRefused(err) {
-			do, what = "start the program that receives deliveries", "no program "+phrase.ListensAt
+			do, what = "start the program that receives deliveries", "no program listens at"
 		}
 		do += ", or " + h.setTarget(p.hooks) + ifNoRoute(err, noRouteAdvice)
 		if other := net.JoinHostPort("::1", port); u.Hostname() == "127.0.0.1" && listens(ctx, other) {

@@ -99,7 +99,7 @@ func TestRetryAfterHoldsTheCallsToItsHost(t *testing.T) {
 			p.answer(200)
 			n.MailArrived([]string{"bob", "eve"})
 			synctest.Wait()
-			if s := n.Status(); s.Sent != 1 || s.Failed != 1 || s.Failing != 1 || s.Reason != "the URL answered 429" || time.Until(*s.HeldUntil) != 2*time.Hour {
+			if s := n.Status(); s.Sent != 1 || s.Failed != 1 || s.Failing != 1 || s.Reason != "the URL answered 429" || !s.Limited || time.Until(*s.HeldUntil) != 2*time.Hour {
 				t.Errorf("the figures are %+v", s)
 			}
 			sleep(3 * time.Hour)

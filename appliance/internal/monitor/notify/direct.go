@@ -29,8 +29,8 @@ func (n *Notifier) Ping(ctx context.Context, url string) error {
 }
 
 func asReason(err error) error {
-	if err == nil {
-		return nil
+	if err == nil || IsLimited(err) {
+		return err
 	}
 	return errors.New(reasonOf(err))
 }

@@ -35,7 +35,7 @@ func (f *figures) count(wait time.Duration, err error) {
 			all.Sent++
 		case !errors.Is(err, errHeld):
 			all.Failed++
-			all.Reason = reasonOf(err)
+			all.Reason, all.Limited = reasonOf(err), IsLimited(err)
 			all.LastFailure = new(time.Now())
 		}
 	})

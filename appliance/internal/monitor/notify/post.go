@@ -16,7 +16,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/base/phrase"
 	"github.com/holdmail/holdmail/appliance/internal/network/retryafter"
 )
 
@@ -46,7 +45,10 @@ type message struct {
 // statusError is the status of an answer that is no success.
 type statusError int
 
-func (e statusError) Error() string { return fmt.Sprintf(phrase.Answered+"%d", int(e)) }
+func (e statusError) Error() string { return fmt.Sprintf("the URL answered %d", int(e)) }
+
+// IsLimited reports whether a call has failed because the service limits the number of calls.
+func IsLimited(err error) bool { return errors.Is(err, statusError(http.StatusTooManyRequests)) }
 
 // post posts a text to a URL. It reads at most 1 KiB of the answer. After an error, wait is above zero if the host
 // takes no call for so long.

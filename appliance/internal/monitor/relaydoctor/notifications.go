@@ -1,9 +1,6 @@
 package relaydoctor
 
 import (
-	"strings"
-
-	"github.com/holdmail/holdmail/appliance/internal/base/phrase"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/problemkind"
 	"github.com/holdmail/holdmail/appliance/outgoing"
@@ -25,7 +22,7 @@ func (f *findings) notifications(all []status.Notifications, t *status.Tor, how 
 			}
 			f.Wrong(problemkind.CallNeedsTor, setTorProxy+"; "+direct, "notifications to the URLs of %s cannot be sent: they must go through Tor, and the relay has no Tor proxy", n.Of).About(n.Of)
 		case n.Failing > 0 && n.Of == status.ListedURLs:
-			advice := notificationAdvice(n.Reason, how)
+			advice := notificationAdvice(n, how)
 			if t != nil && t.HidesIP {
 				advice += "; " + outgoing.AllowDirect
 			}
@@ -43,8 +40,8 @@ func (f *findings) notifications(all []status.Notifications, t *status.Tor, how 
 	}
 }
 
-func notificationAdvice(reason string, how status.Installation) string {
-	if strings.HasSuffix(reason, phrase.Answered+"429") {
+func notificationAdvice(n status.Notifications, how status.Installation) string {
+	if n.Limited {
 		return "the service limits the number of notifications, and the relay retries automatically; raise HOLDMAIL_NOTIFY_INTERVAL, or use an account or a server of your own"
 	}
 	return "check that the service runs, or correct the URL and its token with " + how.Command("mailbox allow DID --notify URL") + "; the next mail tests it"

@@ -1,6 +1,7 @@
 package relaydoctor
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/status"
@@ -31,6 +32,14 @@ func TestNotificationsAreOKOnlyIfTheyArrive(t *testing.T) {
 		}
 		if got != tt.want {
 			t.Errorf("%+v: got %q, want %q", tt.n, got, tt.want)
+		}
+	}
+}
+
+func TestAServiceAtItsLimitGetsItsOwnAdvice(t *testing.T) {
+	for limited, want := range map[bool]string{true: "raise HOLDMAIL_NOTIFY_INTERVAL", false: "correct the URL"} {
+		if got := notificationAdvice(status.Notifications{Limited: limited}, ""); !strings.Contains(got, want) {
+			t.Errorf("with Limited %t, the advice is %q, want %q", limited, got, want)
 		}
 	}
 }

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/container"
-	"github.com/holdmail/holdmail/appliance/internal/base/phrase"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/problemkind"
+	"github.com/holdmail/holdmail/appliance/internal/network/source"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/storage/durable"
 )
@@ -146,7 +146,7 @@ func (f *findings) addresses(s status.Snapshot) {
 		f.Hint("unless its proxy shares the container's network, unset ARCHON_BIND_ADDRESS", "the relay listens on the container's own loopback, which a published port does not reach")
 	}
 	for _, peer := range s.UntrustedProxies {
-		f.Hint(phrase.TrustProxy(peer), "%s sends forwarding headers, but is not a trusted proxy, so all its clients share one budget", peer)
+		f.Hint(source.HowToTrust(peer), "%s sends forwarding headers, but is not a trusted proxy, so all its clients share one budget", peer)
 	}
 	if s.Endpoint == "" {
 		f.Wrong(problemkind.NoAddress, s.EndpointAdvice(), "the relay does not know its own address, so it cannot tell wallets where mail should be sent")

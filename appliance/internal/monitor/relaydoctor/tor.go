@@ -3,8 +3,8 @@ package relaydoctor
 import (
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/internal/base/phrase"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/problemkind"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 )
@@ -73,12 +73,12 @@ func (f *findings) hiding(t *status.Tor) {
 // stranger can cause them.
 func (f *findings) priceOfHiding(s status.Snapshot) {
 	for _, r := range s.Refusals {
-		if !strings.Contains(r.Reason, phrase.ShowIP) {
+		if r.Hiding == "" {
 			continue
 		}
 		reason, do := r.Reason, "that matters only if they are yours or your friends'"
-		if cause, _, isCall := strings.Cut(reason, phrase.CallDirectly); isCall {
-			reason = cause
+		if r.Hiding == status.HidingUsesTor {
+			reason = strings.TrimSuffix(reason, safehttp.CallDirectly) // the hint names a safer remedy first
 			do += "; " + outgoing.AllowDirect + "; in your own network, a delivery also needs HOLDMAIL_DELIVER_PRIVATE, and a did:web HOLDMAIL_WEB_PRIVATE"
 		}
 		f.Hint(do+"; see docs/tor.md", "%d requests %s got this answer: %s", r.Count, RefusalSpan(s), reason)

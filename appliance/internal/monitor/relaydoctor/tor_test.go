@@ -9,7 +9,7 @@ import (
 
 func TestDoctorNamesWhatHidingHasRefused(t *testing.T) {
 	var f findings
-	f.priceOfHiding(status.Snapshot{Refusals: []status.Refusal{{Status: 429, Reason: "too many requests", Count: 9}, {Status: 503, Reason: "set HOLDMAIL_HIDE_IP=off", Count: 2}}})
+	f.priceOfHiding(status.Snapshot{Refusals: []status.Refusal{{Status: 429, Reason: "too many requests", Count: 9}, {Status: 503, Reason: "no public address", Hiding: status.HidingForbids, Count: 2}}})
 	if len(f.Findings) != 1 || f.Findings[0].Wrong() || f.Findings[0].Hint == "" || !strings.HasPrefix(f.Findings[0].Text, "2 requests") {
 		t.Errorf("doctor says %+v, want one hint of 2 requests", f.Findings)
 	}
@@ -31,7 +31,7 @@ func TestTheHostsFileIsAdvisedFirstWhereItHelps(t *testing.T) {
 		"heartbeat":        {status.Snapshot{Alerts: &status.Alerts{Heartbeat: &status.Calls{NoProxy: true}}}, true},
 		"URL of an owner":  {status.Snapshot{Tor: hides, Notifications: []status.Notifications{{Of: status.ListedURLs, Failing: 1}}}, true},
 		"URL of a client":  {status.Snapshot{Notifications: []status.Notifications{{Of: status.ClientURLs, NoProxy: true}}}, false},
-		"refused delivery": {status.Snapshot{Refusals: []status.Refusal{{Count: 1, Reason: "no connection; HOLDMAIL_HIDE_IP=off at this relay calls it without Tor"}}}, true},
+		"refused delivery": {status.Snapshot{Refusals: []status.Refusal{{Count: 1, Hiding: status.HidingUsesTor, Reason: "no connection; HOLDMAIL_HIDE_IP=off at this relay calls it without Tor"}}}, true},
 	} {
 		var said string
 		for _, f := range Check(tt.Snapshot) {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/internal/base/phrase"
 	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 )
 
@@ -70,7 +69,7 @@ func (w *Web) Resolve(ctx context.Context, id did.ID) (did.Document, error) {
 // withRemedy names the setting if a host may be unreachable only through Tor.
 func (w *Web) withRemedy(err error) error {
 	if w.onlyTor && errors.Is(err, ErrUnreachable) {
-		return fmt.Errorf("%w"+phrase.CallDirectly, err)
+		return fmt.Errorf("%w"+safehttp.CallDirectly, err)
 	}
 	return err
 }

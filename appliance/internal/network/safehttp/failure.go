@@ -28,6 +28,7 @@ type Failure struct {
 	RetryAfter time.Duration // from the relay; 0 if it did not ask for any
 	Limit      posting.Limit // that the relay has named
 	ByRelay    bool          // the Status is known to be a relay's own, and not a proxy's
+	ByExit     bool          // the call went through Tor only to hide this machine, and a direct one might work
 	Cause      error         // for the log, since it may contain addresses; may be nil
 }
 

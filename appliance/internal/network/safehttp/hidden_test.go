@@ -61,6 +61,9 @@ func TestAHiddenCourierLeavesOnlyThroughTor(t *testing.T) {
 		o.Proxy = tt.tor
 		_, err := send(t, safehttp.NewCourier(o), "https://far.example")
 		wantFailure(t, err, tt.party, tt.want+remedy)
+		if f, ok := errors.AsType[*safehttp.Failure](err); !ok || !f.ByExit {
+			t.Errorf("%v is not marked as ByExit", err)
+		}
 	}
 }
 

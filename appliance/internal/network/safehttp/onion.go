@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/onion"
-	"github.com/holdmail/holdmail/appliance/internal/base/phrase"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
@@ -39,6 +38,9 @@ func (c *Courier) dialTor(ctx context.Context, to Endpoint) (net.Conn, error) {
 	return conn, nil
 }
 
+// CallDirectly follows the cause of a failed call through Tor, if a direct call might work.
+const CallDirectly = "; HOLDMAIL_HIDE_IP=off at this relay calls it without Tor"
+
 // exitFailure returns the error of a call through Tor to a host that is no onion service. If a direct call might work, it
 // says how to allow one.
 func exitFailure(err error) error {
@@ -53,7 +55,8 @@ func exitFailure(err error) error {
 	case f.Status != http.StatusForbidden || f.ByRelay:
 		return err
 	}
-	f.Message += phrase.CallDirectly
+	f.Message += CallDirectly
+	f.ByExit = true
 	return err
 }
 

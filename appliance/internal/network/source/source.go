@@ -13,7 +13,6 @@ import (
 	"sync"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/ipaddr"
-	"github.com/holdmail/holdmail/appliance/internal/base/phrase"
 )
 
 // Source is where a request comes from. It is comparable.
@@ -213,7 +212,7 @@ func (rules *Rules) warnOfUntrustedProxy(r *http.Request, l Listener) {
 	if l.Trust != TrustProxies || !hasForwardingHeader(r.Header) && len(rules.Header.of(r.Header).lines) == 0 {
 		return
 	}
-	from, name := peer(r.RemoteAddr), phrase.SocketPeer
+	from, name := peer(r.RemoteAddr), "a peer on the Unix socket"
 	if rules.trusts(from, l) {
 		return
 	}
@@ -225,8 +224,16 @@ func (rules *Rules) warnOfUntrustedProxy(r *http.Request, l Listener) {
 	if len(rules.untrusted) < maxUntrusted && !slices.Contains(rules.untrusted, name) {
 		rules.untrusted = append(rules.untrusted, name)
 		rules.Log.Warn("a peer on a private address sends forwarding headers, but is not a trusted proxy, so all its clients share one budget: "+
-			phrase.TrustProxy(name), "peer", name)
+			HowToTrust(name), "peer", name)
 	}
+}
+
+// HowToTrust returns the advice about one of UntrustedProxies. A peer without an address is on the Unix socket.
+func HowToTrust(peer string) string {
+	if _, err := netip.ParseAddr(peer); err != nil {
+		return "if this is your proxy, set HOLDMAIL_LISTEN_UNIX_SOURCE=headers"
+	}
+	return "if this is your proxy, and no client arrives from that address without it, add " + peer + " to HOLDMAIL_TRUSTED_PROXIES"
 }
 
 // UntrustedProxies returns the first few peers on private addresses whose forwarding headers were ignored.

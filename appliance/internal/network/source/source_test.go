@@ -292,6 +292,20 @@ func TestOneWarningForAnUntrustedProxy(t *testing.T) {
 	}
 }
 
+func TestTheAdviceSuitsTheUntrustedProxy(t *testing.T) {
+	for peer, want := range map[string]string{
+		"@":                "set HOLDMAIL_LISTEN_UNIX_SOURCE=headers",
+		"192.168.1.1:1":    "add 192.168.1.1 to HOLDMAIL_TRUSTED_PROXIES",
+		"[fe80::1%eth0]:1": "add fe80::1 to HOLDMAIL_TRUSTED_PROXIES",
+	} {
+		r := rules()
+		r.Identify(request(peer, "Forwarded", "203.0.113.9"), tcp())
+		if got := source.HowToTrust(r.UntrustedProxies()[0]); !strings.HasSuffix(got, want) {
+			t.Errorf("the advice about %s is %q, want %q", peer, got, want)
+		}
+	}
+}
+
 func TestOnlyAFewUntrustedProxiesAreReported(t *testing.T) {
 	r := rules()
 	r.Header = "x-real-ip"

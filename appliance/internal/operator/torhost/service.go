@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/onion"
-	"github.com/holdmail/holdmail/appliance/internal/base/phrase"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
@@ -69,7 +68,7 @@ const dialTimeout = 5 * time.Second // on this machine
 func CheckSocks(address string) error {
 	c, err := outgoing.Dialer{Timeout: dialTimeout}.DialContext(context.Background(), "tcp", address)
 	if err != nil {
-		return fmt.Errorf("no program "+phrase.ListensAt+" %s, Tor's SOCKS port", address)
+		return fmt.Errorf("no program listens at %s, Tor's SOCKS port", address)
 	}
 	return c.Close()
 }

@@ -9,6 +9,8 @@ import (
 	"runtime/debug"
 	"strconv"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/status"
 )
 
 // Handle returns an http.Handler for a route. If the route's handler returns an error or
@@ -65,6 +67,7 @@ type Error struct {
 	Close      bool          // close the connection without reading the rest of the request
 	Body       any           // if it is not nil, it is sent as JSON instead of {"error": Message}
 	Cause      error         // only the log shows it
+	Hiding     status.Hiding // only the status shows it
 }
 
 // Error returns the message, and the cause if there is one.

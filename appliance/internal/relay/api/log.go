@@ -37,7 +37,7 @@ func NewLog(log *slog.Logger) *Log { return &Log{log: log} }
 // failure counts and logs the error response e. If the response had started, e could not be sent and
 // truncated it instead.
 func (l *Log) failure(r *http.Request, route string, e *Error, started bool) {
-	request.Of(r).CountRefusal(e.Status, e.Message)
+	request.Of(r).CountRefusal(e.Status, e.Message, e.Hiding)
 	level, message, lines := slog.LevelInfo, "refused", &l.refusals
 	if e.Status >= http.StatusInternalServerError || started {
 		level, message, lines = slog.LevelWarn, "failed", &l.errors

@@ -3,6 +3,8 @@ package openpayload
 import (
 	"errors"
 	"fmt"
+
+	"github.com/holdmail/holdmail/appliance/status"
 )
 
 // Code tells a client what became of its call. Programs may rely on it.
@@ -80,6 +82,7 @@ type Refusal struct {
 	Code       Code
 	Message    string // for people. It is logged, so it has nothing that a client has chosen
 	ReasonCode *int   // of the rule, for PolicyRejected
+	Hiding     status.Hiding
 }
 
 // Error implements error.

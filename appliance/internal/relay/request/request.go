@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/network/source"
 	"github.com/holdmail/holdmail/appliance/internal/relay/traffic"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/ratelimit"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
 )
@@ -30,8 +31,8 @@ type Info struct {
 }
 
 // CountRefusal counts the request as refused with this status and this text for the client.
-func (i *Info) CountRefusal(status int, text string) {
-	i.Refusals.Count(status, text)
+func (i *Info) CountRefusal(code int, text string, hiding status.Hiding) {
+	i.Refusals.Count(code, text, hiding)
 	i.Traffic.Refused()
 }
 

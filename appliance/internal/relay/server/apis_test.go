@@ -19,8 +19,10 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/network/source"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/services"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/simple"
 	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/appliance/status"
 )
 
 const (
@@ -72,6 +74,29 @@ func TestTheInternetReachesOnlyHealthAndWebhooksOfAPrivateOnion(t *testing.T) {
 	}
 	if got := r.ask("GET", "/relay/v1/status", "", proxied...); !strings.Contains(got, `"depth":1`) || strings.Contains(got, testOnion) {
 		t.Errorf("status = %s, want one delivery, and no onion name", got)
+	}
+}
+
+func TestTheStatusSaysWhichRefusalsTheHidingHasCaused(t *testing.T) {
+	closed := porttest.Closed(t)
+	for _, tt := range []struct {
+		name, method, path, body string
+		headers                  []string
+		want                     status.Hiding
+	}{
+		{"the Internet", "GET", "/api/v1/didcomm-endpoint", "", []string{"X-Forwarded-For", "203.0.113.9"}, status.HidingForbids},
+		{"a TXT record", "POST", "/personas/example.org/dns-challenges", `{"operator_did":"did:openpayload:NYQUUvnBTReX2kV2Fccqo9","action":"register_persona"}`, nil, status.HidingForbids},
+		{"the node", "GET", "/api/v1/registries", "", nil, status.HidingUsesTor},
+		{"a page at home", "GET", "/api/v1/didcomm-endpoint", "", []string{"Origin", "https://news.example"}, ""},
+		{"another cause", "POST", "/api/v1/messages", "junk", nil, ""},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			r, _, a := onionRelay(t, func(c *config.Config) { c.TorProxy, c.NodeURL = closed, "https://node.invalid" })
+			r.ask(tt.method, tt.path, tt.body, tt.headers...)
+			if got := a.counters.refusals.LastHour(); len(got) != 1 || got[0].Hiding != tt.want {
+				t.Errorf("refusals = %+v, want one with Hiding %q", got, tt.want)
+			}
+		})
 	}
 }
 

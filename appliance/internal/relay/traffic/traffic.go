@@ -121,6 +121,7 @@ type Refusals struct {
 type reason struct {
 	status int
 	text   string
+	hiding status.Hiding
 }
 
 // others is the reason under which requests are counted once there are maxReasons.
@@ -130,14 +131,14 @@ var others = reason{text: "other reasons"}
 func NewRefusals() *Refusals { return &Refusals{start: time.Now(), reasons: map[reason]*hour{}} }
 
 // Count counts a request that was refused with this HTTP status and this text for the client.
-func (r *Refusals) Count(code int, text string) {
+func (r *Refusals) Count(code int, text string, hiding status.Hiding) {
 	if r == nil {
 		return
 	}
 	now := r.minute()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.of(reason{code, text}, now).add(now)
+	r.of(reason{code, text, hiding}, now).add(now)
 }
 
 // minute returns the number of whole minutes since the start.
@@ -172,7 +173,7 @@ func (r *Refusals) LastHour() []status.Refusal {
 	all := []status.Refusal{}
 	for why, h := range r.reasons {
 		if n := h.sum(now); n > 0 {
-			all = append(all, status.Refusal{Status: why.status, Reason: why.text, Count: n})
+			all = append(all, status.Refusal{Status: why.status, Reason: why.text, Hiding: why.hiding, Count: n})
 		}
 	}
 	slices.SortFunc(all, func(a, b status.Refusal) int {

@@ -111,19 +111,19 @@ func TestRefusalsLeaveTheFiguresAfterAnHour(t *testing.T) {
 			}
 		}
 		want()
-		r.Count(429, "mailbox full")
+		r.Count(429, "mailbox full", "")
 		time.Sleep(30 * time.Minute)
-		r.Count(401, "bad signature")
-		r.Count(401, "bad signature")
+		r.Count(401, "bad signature", "")
+		r.Count(401, "bad signature", "")
 		want(status.Refusal{Status: 401, Reason: "bad signature", Count: 2}, status.Refusal{Status: 429, Reason: "mailbox full", Count: 1})
 		time.Sleep(29 * time.Minute)
-		r.Count(429, "mailbox full")
+		r.Count(429, "mailbox full", "")
 		want(status.Refusal{Status: 401, Reason: "bad signature", Count: 2}, status.Refusal{Status: 429, Reason: "mailbox full", Count: 2})
 		time.Sleep(time.Minute)
 		want(status.Refusal{Status: 401, Reason: "bad signature", Count: 2}, status.Refusal{Status: 429, Reason: "mailbox full", Count: 1})
 		time.Sleep(3 * time.Hour)
 		want()
-		r.Count(429, "mailbox full")
+		r.Count(429, "mailbox full", "")
 		want(status.Refusal{Status: 429, Reason: "mailbox full", Count: 1})
 	})
 }
@@ -132,14 +132,14 @@ func TestTooManyReasonsAreCountedTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := NewRefusals()
 		for i := range 10 * maxReasons {
-			r.Count(400, fmt.Sprint("reason ", i))
+			r.Count(400, fmt.Sprint("reason ", i), "")
 		}
 		if got := r.LastHour(); len(got) != maxReasons+1 || got[0] != (status.Refusal{Status: 0, Reason: others.text, Count: 9 * maxReasons}) {
 			t.Errorf("%d reasons, of which the first is %v", len(got), got[0])
 		}
 		// Reasons of the past make space for others.
 		time.Sleep(time.Hour)
-		r.Count(503, "the disk is full")
+		r.Count(503, "the disk is full", "")
 		if got := r.LastHour(); !reflect.DeepEqual(got, []status.Refusal{{Status: 503, Reason: "the disk is full", Count: 1}}) {
 			t.Errorf("an hour later: %v", got)
 		}
@@ -152,7 +152,7 @@ func TestRefusalsAtTheSameTime(t *testing.T) {
 	for range 8 {
 		g.Go(func() {
 			for range 1000 {
-				r.Count(429, "mailbox full")
+				r.Count(429, "mailbox full", "")
 				r.LastHour()
 			}
 		})
@@ -165,12 +165,12 @@ func TestRefusalsAtTheSameTime(t *testing.T) {
 
 func TestNoCounterCountsNothing(t *testing.T) {
 	var r *Refusals
-	r.Count(500, "internal error")
+	r.Count(500, "internal error", "")
 }
 
 func BenchmarkCount(b *testing.B) {
 	r := NewRefusals()
 	for b.Loop() {
-		r.Count(429, "mailbox full")
+		r.Count(429, "mailbox full", "")
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
+	"github.com/holdmail/holdmail/appliance/status"
 )
 
 // deliver sends an envelope to another relay, for any client that controls a DID. It
@@ -61,6 +62,9 @@ func (a *API) deliver(w http.ResponseWriter, r *http.Request) error {
 // relay. They contain the host of the endpoint, so they are not logged.
 func failedDelivery(endpoint string, f *safehttp.Failure) *api.Error {
 	e := &api.Error{Status: http.StatusBadGateway, Message: f.Message, RetryAfter: f.RetryAfter, Cause: f.Cause}
+	if f.ByExit {
+		e.Hiding = status.HidingUsesTor
+	}
 	to, err := safehttp.ParseEndpoint(endpoint)
 	if err != nil || f.Status == 0 {
 		return e

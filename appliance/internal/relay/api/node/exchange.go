@@ -13,10 +13,11 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/base/phrase"
 	"github.com/holdmail/holdmail/appliance/internal/network/idle"
+	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
 	"github.com/holdmail/holdmail/appliance/outgoing"
+	"github.com/holdmail/holdmail/appliance/status"
 )
 
 const (
@@ -129,11 +130,12 @@ func (a *API) explain(ctx context.Context, upload *api.Upload, failure error) er
 	case cause != nil:
 		return cause // errBusy, or the client has disconnected
 	}
-	message := "the node cannot be reached"
+	e := &api.Error{Status: http.StatusBadGateway, Message: "the node cannot be reached", Cause: loggable(failure)}
 	if a.Way.OnlyTor {
-		message += " through Tor" + phrase.CallDirectly
+		e.Message += " through Tor" + safehttp.CallDirectly
+		e.Hiding = status.HidingUsesTor
 	}
-	return &api.Error{Status: http.StatusBadGateway, Message: message, Cause: loggable(failure)}
+	return e
 }
 
 // loggable returns err if it is about the connection or the certificate. Other errors may quote

@@ -36,7 +36,7 @@ func responseTo(err error, class ratelimit.Class) (api.Error, *openpayload.Refus
 		return *e, &openpayload.Refusal{Code: codeOf(e.Status, class), Message: e.Message}
 	}
 	if r, ok := errors.AsType[*openpayload.Refusal](err); ok {
-		return api.Error{Status: statusOf(r.Code), Message: r.Message}, r
+		return api.Error{Status: statusOf(r.Code), Message: r.Message, Hiding: r.Hiding}, r
 	}
 	if r := troubleOf(err); r != nil {
 		return api.Error{Status: statusOf(r.Code), Message: r.Message, RetryAfter: 10 * time.Second, Cause: err}, r

@@ -121,7 +121,7 @@ func memoryOf(r *http.Request) int64 {
 
 // refuse answers r without reading its body.
 func refuse(w http.ResponseWriter, r *http.Request, status int, message string) {
-	request.Of(r).CountRefusal(status, message)
+	request.Of(r).CountRefusal(status, message, "")
 	// The server keeps the request for as long as it takes to close the connection.
 	if received := request.Of(r).Received; received != nil && r.ProtoMajor == 1 {
 		received.Header, received.Trailer = nil, nil

@@ -14,10 +14,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/base/phrase"
 	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/policy"
+	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/ratelimit/quota"
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/table"
@@ -184,8 +184,9 @@ func HiddenDNS() *DNS { return &DNS{} }
 
 func (n *DNS) available() error {
 	if n != nil && n.lookup == nil {
-		return openpayload.NotFound.Errorf("this relay calls the Internet only through Tor, which cannot look up TXT records: " +
-			"its operator can enter the persona with holdmail openpayload persona add, or set " + phrase.ShowIP)
+		const message = "this relay calls the Internet only through Tor, which cannot look up TXT records: " +
+			"its operator can enter the persona with holdmail openpayload persona add, or set HOLDMAIL_HIDE_IP=off"
+		return &openpayload.Refusal{Code: openpayload.NotFound, Message: message, Hiding: status.HidingForbids}
 	}
 	if n == nil {
 		return openpayload.NotFound.Errorf("this directory has only named personas: choose a name without a dot")

@@ -59,6 +59,18 @@ func TestAWarningCountsOnlyIfAURLAcceptsIt(t *testing.T) {
 	}
 }
 
+func TestTheStatusSaysWhetherAServiceIsAtItsLimit(t *testing.T) {
+	for code, want := range map[int]bool{http.StatusTooManyRequests: true, http.StatusGone: false} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(code) }))
+		defer server.Close()
+		n := open(t, ownerURLs{"ann": server.URL}, push.Rule{})
+		n.Warn(t.Context(), "ann", "mail expires")
+		if got := n.Status(); len(got) != 1 || got[0].Failing != 1 || got[0].Limited != want {
+			t.Errorf("after a %d, the status is %+v; want one failing URL, and Limited = %t", code, got, want)
+		}
+	}
+}
+
 func TestAURLFailsUntilItWorksOrLeavesTheList(t *testing.T) {
 	owners := ownerURLs{"ann": "healed", "bob": "failing", "cat": "new", "dan": "", "eve": "removed"}
 	n := open(t, owners, push.Rule{})

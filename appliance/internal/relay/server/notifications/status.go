@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/monitor/notify"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -73,7 +74,7 @@ func (n Service) addResults(s *status.Notifications) {
 		s.NoProxy = s.NoProxy || n.way.Forbids(r.url)
 		if r.failure != nil {
 			s.Failing++
-			s.Reason = r.failure.Error()
+			s.Reason, s.Limited = r.failure.Error(), notify.IsLimited(r.failure)
 		}
 	}
 }
