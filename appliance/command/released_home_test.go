@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"os/exec"
@@ -168,16 +169,19 @@ func newReleasedHome(t testing.TB, release string) releasedHome {
 	return h
 }
 
-// unpack replaces the files of the home folder with those in an archive of the release. They get the present time, so
-// that none has expired. Each pair of texts is a replacement in the files that are not databases.
+// unpack replaces the files of the home folder with those in an archive of the release. Their times move, so that the
+// newest has the present time, and none has expired. Each pair of texts is a replacement in the files that are not databases.
 func (h releasedHome) unpack(t testing.TB, archive string, oldNew ...string) {
 	t.Helper()
 	must(t, os.RemoveAll(h.config("identity.mail")))
-	for name, f := range untar(t, releasedFile(t, h.release, archive)) {
+	files := untar(t, releasedFile(t, h.release, archive))
+	newest := slices.MaxFunc(slices.Collect(maps.Values(files)), func(a, b archivedFile) int { return a.modified.Compare(b.modified) })
+	age := time.Since(newest.modified)
+	for name, f := range files {
 		if filepath.Ext(name) != ".db" {
 			f.contents = []byte(strings.NewReplacer(oldNew...).Replace(string(f.contents)))
 		}
-		must(t, os.Chtimes(h.write(t, name, f.contents), time.Now(), time.Now()))
+		must(t, os.Chtimes(h.write(t, name, f.contents), time.Time{}, f.modified.Add(age)))
 	}
 }
 
@@ -222,14 +226,20 @@ func (h releasedHome) run(t testing.TB, args ...string) []byte {
 // try is like run, for a command that may fail or warn.
 func (h releasedHome) try(t testing.TB, args ...string) (stdout, stderr []byte, err error) {
 	var warnings bytes.Buffer
+	c := h.command(t, args...)
+	c.Stderr = &warnings
+	stdout, err = c.Output()
+	return stdout, warnings.Bytes(), err
+}
+
+func (h releasedHome) command(t testing.TB, args ...string) *exec.Cmd {
 	c := exec.CommandContext(t.Context(), "holdmail", args...)
-	c.Dir, c.Stderr = h.path, &warnings
+	c.Dir = h.path
 	c.Env = append([]string{
 		"HOME=" + h.path, "HOLDMAIL_DATA=" + h.path + "/data", "HOLDMAIL_ENV_FILE=" + h.path + "/relay.env",
 		"ARCHON_DIDCOMM_PORT=" + porttest.ClosedPort(t), "TZ=UTC", "GORACE=atexit_sleep_ms=0",
 	}, h.env...)
-	stdout, err = c.Output()
-	return stdout, warnings.Bytes(), err
+	return c
 }
 
 // recorded returns the JSON values that the release has printed for a command.

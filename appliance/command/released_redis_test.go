@@ -20,7 +20,7 @@ import (
 
 func TestReleasedRedisKeysAreServed(t *testing.T) {
 	forReleasesWith(t, "redis.txt", func(t *testing.T, h releasedHome) {
-		h.wantRelayRecords(t, "redis.json", "ARCHON_DIDCOMM_DB=redis", "ARCHON_REDIS_URL="+h.startRedis(t))
+		h.wantRelayRecords(t, "redis.json", "ARCHON_DIDCOMM_DB=redis", "ARCHON_REDIS_URL="+h.startRedis(t, "redis.txt"))
 	})
 }
 
@@ -33,7 +33,7 @@ func TestReleasedRedisKeysAge(t *testing.T) {
 		ann, now := string(owner.DID()), clock.NewFake(time.Now())
 		options := storagetest.Options(now)
 		options.Shares.NewOwners = storage.Totals{Bytes: 1, Messages: 1}
-		store, err := redis.Open(redis.Options{Options: options, URL: h.startRedis(t), CopyBytes: 1 << 20})
+		store, err := redis.Open(redis.Options{Options: options, URL: h.startRedis(t, "redis.txt"), CopyBytes: 1 << 20})
 		must(t, err)
 		defer store.Close()
 		add := func() error {
@@ -74,21 +74,44 @@ func TestReleasedRedisKeysAge(t *testing.T) {
 
 func TestReleasedRedisKeysHaveTheNotificationURL(t *testing.T) {
 	forReleasesWith(t, "sentinels.json", func(t *testing.T, h releasedHome) { // earlier fixtures have no such URL
-		store, err := redis.Open(redis.Options{Options: storagetest.Options(clock.NewFake(time.Now())), URL: h.startRedis(t), CopyBytes: 1 << 20})
+		store, err := redis.Open(redis.Options{Options: storagetest.Options(clock.NewFake(time.Now())), URL: h.startRedis(t, "redis.txt"), CopyBytes: 1 << 20})
 		must(t, err)
 		defer store.Close()
 		h.wantNotificationURL(t, "redis.json", store.Peers().Document("notify urls"))
 	})
 }
 
-// startRedis returns the URL of a server with the keys of the release. A line of redis.txt is a command with quoted
+// The server is another one than that of the release, so it may have lost parts.
+func TestReleasedRowsInRedis(t *testing.T) {
+	inRedis := func(url string) []string { return []string{"ARCHON_DIDCOMM_DB=redis", "ARCHON_REDIS_URL=" + url} }
+	forReleasesWith(t, "rows.txt", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "rows.tar.gz")
+		released, empty := h.startRedis(t, "rows.txt"), redistest.New(t)
+		empty.Start(t)
+		h.run(t, "migrate", "--from", released, "--to", h.path+"/moved")
+		h.run(t, "migrate", "--from", h.path+"/data", "--to", empty.URL)
+		for _, tt := range []struct {
+			name     string
+			want     releasedRows
+			settings []string
+		}{
+			{"served", releasedRows{store: "redis", hasReaders: true}, inRedis(released)},
+			{"migrated to a file", releasedRows{store: "redis"}, []string{"HOLDMAIL_DATA=" + h.path + "/moved"}},
+			{"migrated from a file", releasedRows{store: "file"}, inRedis(empty.URL)},
+		} {
+			t.Run(tt.name, func(t *testing.T) { h.wantRows(t, tt.want, tt.settings...) })
+		}
+	})
+}
+
+// startRedis returns the URL of a server with the keys of the release. A line of the file is a command with quoted
 // arguments.
-func (h releasedHome) startRedis(t testing.TB) string {
+func (h releasedHome) startRedis(t testing.TB, file string) string {
 	t.Helper()
 	server := redistest.New(t, "--appendonly", "no")
 	server.Start(t)
 	quoted := regexp.MustCompile(`"(\\.|[^"\\])*"`)
-	for line := range strings.Lines(string(releasedFile(t, h.release, "redis.txt"))) {
+	for line := range strings.Lines(string(releasedFile(t, h.release, file))) {
 		var args []any
 		for _, word := range quoted.FindAllString(line, -1) {
 			arg, err := strconv.Unquote(word)

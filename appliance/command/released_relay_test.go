@@ -224,6 +224,16 @@ func (h releasedHome) serve(t testing.TB, settings ...string) string {
 // request returns the body of an answer, which must be a success.
 func request(t testing.TB, method, url, body string, header http.Header) []byte {
 	t.Helper()
+	res, answer := tryRequest(t, method, url, body, header)
+	if res.StatusCode/100 != 2 {
+		t.Fatalf("%s %s = %d %s; want a success", method, url, res.StatusCode, answer)
+	}
+	return answer
+}
+
+// tryRequest returns an answer with any status, and its body.
+func tryRequest(t testing.TB, method, url, body string, header http.Header) (*http.Response, []byte) {
+	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
 	must(t, err)
 	maps.Copy(req.Header, header)
@@ -232,10 +242,8 @@ func request(t testing.TB, method, url, body string, header http.Header) []byte 
 	must(t, err)
 	defer res.Body.Close()
 	answer, err := io.ReadAll(res.Body)
-	if err != nil || res.StatusCode/100 != 2 {
-		t.Fatalf("%s %s = %d %s, %v; want a success", method, url, res.StatusCode, answer, err)
-	}
-	return answer
+	must(t, err)
+	return res, answer
 }
 
 // onionRelay plays Tor's proxy, and a relay behind it that accepts each envelope.

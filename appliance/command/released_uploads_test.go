@@ -5,7 +5,6 @@ package command
 import (
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -40,9 +39,7 @@ func TestReleasedUploadArrivesWholeAndOnce(t *testing.T) {
 
 				wantValues(t, "May's read", h.run(t, "read", "--json", "--identity", "may.json", "--socks", proxy),
 					jsonValues(t, []byte(`{"number":1,"proved":true,"text":"`+tt.state+`"}`)))
-				for _, name := range []string{"a", "b"} {
-					wantFile(t, filepath.Join(h.path, "may.mail/files/1", name+".txt"), strings.Repeat(name, 100))
-				}
+				h.wantBothFiles(t, "may.mail")
 			})
 		})
 	}

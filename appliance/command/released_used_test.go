@@ -149,6 +149,20 @@ func TestReleasedResultsOfAKilledPullCount(t *testing.T) {
 	})
 }
 
+// The release was killed in the second of three deliveries.
+func TestReleasedKilledPullGoesOn(t *testing.T) {
+	forReleasesWith(t, "killed.tar.gz", func(t *testing.T, h releasedHome) {
+		h.unpack(t, "killed.tar.gz")
+		wantSameHooks(t, releasedFile(t, "", h.config("hooks")))
+		h.wantRecorded(t, "killed.json", "log", h.run(t, "hook", "log", "--json"))
+		program := h.write(t, "program", []byte("#!/bin/sh\necho \"$(cat) ${HOLDMAIL_REPEAT:+again}\" >>"+h.path+"/runs\n"))
+		must(t, os.Chmod(program, 0o700))
+		const longest = "3650" // the deliveries grow older
+		h.run(t, "pull", "--once", "--any-computer", "--relay", h.serve(t, "ARCHON_DIDCOMM_DB=memory"), "--exec", program, "--log-days", longest)
+		wantFile(t, h.path+"/runs", "second again\nthird \n")
+	})
+}
+
 // The report ends when the mail would have expired, so the test moves the time at which the release has left the store.
 func TestReleasedRelayFindsTheMailThatItHasLeftBehind(t *testing.T) {
 	forReleasesWith(t, "moved.tar.gz", func(t *testing.T, h releasedHome) {

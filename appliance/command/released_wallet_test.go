@@ -97,33 +97,47 @@ func TestReleasedInterruptedLetterIsNotDoubledByARepeat(t *testing.T) {
 }
 
 func TestReleasedDraftIsSentOnceItsRecipientIsFound(t *testing.T) {
-	const did = "did:cid:bagaaieraxdxq4fm2kjh6yqjxjor3t2idczkmxd4v7in4u353fa6m6sms2pnq"
 	forReleasesWith(t, "wallet.tar.gz", func(t *testing.T, h releasedHome) {
-		// The recipient has May's keys.
-		var may map[string]json.RawMessage
-		must(t, json.Unmarshal(untar(t, releasedFile(t, h.release, "wallet.tar.gz"))[".config/holdmail/may.json"].contents, &may))
-		var key struct{ X string }
-		must(t, json.Unmarshal(may["agreementKeyJwk"], &key))
-		send, posted := h.openWallet(t, "wallet.tar.gz", `{"didDocument":{"id":"`+did+`","keyAgreement":["`+did+`#key-1"],
-			"verificationMethod":[{"id":"`+did+`#key-1","controller":"`+did+`","type":"JsonWebKey2020",
-				"publicKeyJwk":{"kty":"OKP","crv":"X25519","x":"`+key.X+`"}}],
-			"service":[{"id":"`+did+`#didcomm","type":"DIDCommMessaging","serviceEndpoint":"`+releasedOnion+`/didcomm"}]}}`)
+		document := h.makeCarol(t, "wallet.tar.gz", ".config/holdmail/may.json")
+		send, posted := h.openWallet(t, "wallet.tar.gz", document)
 		send("May", "A new letter")
-		got := posted()
-		i := slices.IndexFunc(got, func(envelope string) bool { return strings.Contains(envelope, did) })
-		if i < 0 {
-			t.Fatalf("send has posted %q; want a letter for %s", got, did)
-		}
-
-		may["did"], may["kid"] = json.RawMessage(`"`+did+`"`), json.RawMessage(`"`+did+`#key-1"`)
-		text, err := json.Marshal(may)
-		must(t, err)
-		reader := h.write(t, "carol.json", text)
-		h.write(t, "carol.mail/new/"+releasedUUID+"1", []byte(got[i]))
-		if shown := h.run(t, "read", "--offline", "--identity", reader); !bytes.Contains(shown, []byte("A draft")) {
+		if shown := h.readAsCarol(t, posted()); !bytes.Contains(shown, []byte("A draft")) {
 			t.Errorf("the recipient reads:\n%s\nwant the text of the draft", shown)
 		}
 	})
+}
+
+// releasedCID is the recipient of the drafts.
+const releasedCID = "did:cid:bagaaieraxdxq4fm2kjh6yqjxjor3t2idczkmxd4v7in4u353fa6m6sms2pnq"
+
+// makeCarol writes carol.json, the identity of releasedCID, with the keys of an identity in an archive. It returns the
+// answer of a Gatekeeper for that DID.
+func (h releasedHome) makeCarol(t testing.TB, archive, identity string) (document string) {
+	t.Helper()
+	const did = releasedCID
+	var members map[string]json.RawMessage
+	must(t, json.Unmarshal(untar(t, releasedFile(t, h.release, archive))[identity].contents, &members))
+	var key struct{ X string }
+	must(t, json.Unmarshal(members["agreementKeyJwk"], &key))
+	members["did"], members["kid"] = json.RawMessage(`"`+did+`"`), json.RawMessage(`"`+did+`#key-1"`)
+	text, err := json.Marshal(members)
+	must(t, err)
+	h.write(t, "carol.json", text)
+	return `{"didDocument":{"id":"` + did + `","keyAgreement":["` + did + `#key-1"],
+		"verificationMethod":[{"id":"` + did + `#key-1","controller":"` + did + `","type":"JsonWebKey2020",
+			"publicKeyJwk":{"kty":"OKP","crv":"X25519","x":"` + key.X + `"}}],
+		"service":[{"id":"` + did + `#didcomm","type":"DIDCommMessaging","serviceEndpoint":"` + releasedOnion + `/didcomm"}]}}`
+}
+
+// readAsCarol returns what read prints for the envelope that names releasedCID.
+func (h releasedHome) readAsCarol(t testing.TB, posted []string) []byte {
+	t.Helper()
+	i := slices.IndexFunc(posted, func(envelope string) bool { return strings.Contains(envelope, releasedCID) })
+	if i < 0 {
+		t.Fatalf("posted were %q; want a letter for %s", posted, releasedCID)
+	}
+	h.write(t, "carol.mail/new/"+releasedUUID+"1", []byte(posted[i]))
+	return h.run(t, "read", "--offline", "--identity", "carol.json")
 }
 
 // A pause is at most four hours long, so the test moves the end that the release has written.
@@ -190,7 +204,14 @@ func TestReleasedLetterWithLabelsIsNotDoubledByARepeat(t *testing.T) {
 func (h releasedHome) openWallet(t testing.TB, archive, resolved string) (send func(to, text string), posted func() []string) {
 	t.Helper()
 	envelopes := make(chan string, 16)
-	proxy := startSocksProxy(t, func(w http.ResponseWriter, r *http.Request) {
+	proxy := startSocksProxy(t, gatekeeperAndRelay(resolved, envelopes))
+	h.unpack(t, archive, `"socks":"127.0.0.1:9050"`, `"socks":"`+proxy+`"`)
+	send = func(to, text string) { h.run(t, "send", to, text, "--socks", proxy) }
+	return send, func() []string { return drain(envelopes) }
+}
+
+func gatekeeperAndRelay(resolved string, envelopes chan<- string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		switch body, err := io.ReadAll(r.Body); {
 		case err == nil && r.Method == http.MethodPost:
@@ -201,10 +222,7 @@ func (h releasedHome) openWallet(t testing.TB, archive, resolved string) (send f
 		default:
 			io.WriteString(w, resolved)
 		}
-	})
-	h.unpack(t, archive, `"socks":"127.0.0.1:9050"`, `"socks":"`+proxy+`"`)
-	send = func(to, text string) { h.run(t, "send", to, text, "--socks", proxy) }
-	return send, func() []string { return drain(envelopes) }
+	}
 }
 
 // envelopes returns those of the release's letters in a state, except drafts.

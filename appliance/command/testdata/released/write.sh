@@ -5,11 +5,12 @@
 #                                       [paused] [failed] [lost] [hidden] [copies] [filters]
 #                                       [fallback] [again] [marks] [options] [runs] [behind] [tries] [field] [archive] [form]
 #                                       [links] [summary] [path] [parts] [labels] [repeats] [challenges] [uploads] [evicted]
+#                                       [folder] [outbox] [rows] [killed]
 #
 # The parts from wallet on need release 4 or later. Those from paused on need release 5, from lost on release 6,
 # from copies on release 7, from fallback on release 8, from tries on release 9, from links on release 10, from
-# parts on release 11, and from uploads on release 12. The part nightly needs the recovery key of whole. The parts form and
-# parts need Node.js 26 or later.
+# parts on release 11, from uploads on release 12, and from folder on release 13. The part nightly needs the recovery key of
+# whole. The parts form and parts need Node.js 26 or later.
 # All parts but home need the identity, the pairing and the hooks in FOLDER, which home writes. The script runs as the
 # user 1000 in namespaces of its own, without a network. It needs age, curl, ip, jq, openssl, python3, Redis and Tor.
 #
@@ -294,12 +295,20 @@ print("1" * (32 - len(key.lstrip(b"\0"))) + "".join(digits[n // 58**i % 58] for 
 		grep staged
 }
 
-# The keys are saved as the commands that make them, which each version of Redis and Valkey reads.
 write_redis() {
-	redis-server --bind 127.0.0.1 --save '' >/dev/null &
-	await redis-cli ping
+	start_redis
 	fill_relay redis ARCHON_DIDCOMM_DB=redis ARCHON_REDIS_URL=redis://127.0.0.1:6379
 	stop "$relay"
+	dump_redis redis.txt
+}
+
+start_redis() {
+	redis-server --bind 127.0.0.1 --save '' >/dev/null &
+	await redis-cli ping
+}
+
+# dump_redis FILE saves the keys as the commands that make them, which each version of Redis and Valkey reads, and ends the server.
+dump_redis() {
 	redis-cli --raw eval '
 		local lines, keys = {}, redis.call("KEYS", "*")
 		local function add(command, ...)
@@ -328,8 +337,9 @@ write_redis() {
 			end
 			if ttl >= 0 then add("PEXPIRE", key, string.format("%.0f", ttl)) end
 		end
-		return lines' 0 >$out/redis.txt
-	grep -q '^HSET' $out/redis.txt # redis-cli exits with 0 after an error
+		return lines' 0 >"$out/$1"
+	grep -q '^HSET' "$out/$1" # redis-cli exits with 0 after an error
+	redis-cli shutdown
 }
 
 write_database() {
@@ -370,7 +380,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 		super().handle()
 	def do_POST(self):
 		body, status, answer = self.rfile.read(int(self.headers["Content-Length"] or 0)), 200, b""
-		fate, kind = next(fates, "pass") if self.path != "/alerts" else "alert", "application/json"
+		fate, kind, own = next(fates, "pass") if self.path != "/alerts" else "alert", "application/json", []
 		if fate == "alert":
 			with open("alerts", "ab") as f: f.write(body + b"\n")
 		elif fate == "hang":
@@ -382,7 +392,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
 			relay.request(self.command, self.path, body, self.headers)
 			response = relay.getresponse()
 			status, kind, answer = response.status, response.getheader("Content-Type", kind), response.read()
+			own = [header for header in response.getheaders() if header[0].startswith("Holdmail-")]
 		self.send_response(status); self.send_header("Content-Type", kind)
+		for header in own: self.send_header(*header)
 		self.send_header("Content-Length", len(answer)); self.end_headers(); self.wfile.write(answer)
 	do_GET = do_PUT = do_POST
 http.server.ThreadingHTTPServer(("127.0.0.1", 9050), Handler).serve_forever()' "$@" 2>proxy.log &
@@ -1071,6 +1083,254 @@ write_evicted() {
 	done
 	stop "$relay"
 	pack evicted.tar.gz .config/holdmail/hooks .local/state/holdmail/pull-evicted.json
+}
+
+# start_onion FLAG... starts the relay of the onion address. The commands call it through start_proxy.
+start_onion() {
+	export ARCHON_DIDCOMM_TOR_PROXY=127.0.0.1:9050 ARCHON_DIDCOMM_PORT=1 # with the right port, they would call it directly
+	ARCHON_DIDCOMM_PORT=4236 HOLDMAIL_DATA=~/data HOLDMAIL_CONTROL=off HOLDMAIL_MAILBOXES=~/owners HOLDMAIL_PUBLIC_URL=$onion start "$@"
+}
+
+# behind FATES COMMAND... runs a command behind a proxy of its own. Spaces separate the fates.
+behind() {
+	local status=0
+	# shellcheck disable=SC2086
+	start_proxy $1
+	"${@:2}" || status=$?
+	stop "$proxy" || true
+	return $status
+}
+
+# waits runs a command that must leave its message for a later try.
+waits() { if "$@"; then return 1; else [ $? -eq 75 ]; fi; }
+
+# seal_raw NAME has bob encrypt a message with that text, and the files NAME.1.txt and NAME.2.txt. The folder envelopes gets
+# NAME.whole, which a proxy has refused for its size, the raw parts NAME.1 and NAME.2, and NAME, which repeats NAME.whole.
+seal_raw() {
+	local n fetched bob=(--identity bob.json --mail "$1.mail")
+	for n in 1 2; do echo "File $n of $1" >"$1.$n.txt"; done
+	behind '' holdmail read --mail scratch.mail # it announces raw parts
+	waits behind 503 holdmail send "${bob[@]}" --retry 0 "$(holdmail identity show)" "$1" --attach "$1.1.txt" --attach "$1.2.txt"
+	tail -n +2 "$1".mail/outbox/* >"envelopes/$1.whole"
+	behind 413 holdmail outbox "${bob[@]}" --send
+	mapfile -t fetched < <(behind '' holdmail fetch --out fetched)
+	for n in 1 2; do mv "${fetched[n - 1]}" "envelopes/$1.$n"; done
+	mv "${fetched[2]}" "envelopes/$1"
+	jq -r .protected "envelopes/$1.1" | jq -Rr 'gsub("-"; "+") | gsub("_"; "/") | @base64d' | grep -q octet-stream
+}
+
+# write_folder leaves the envelopes of seal_raw, a relay, and the mail folders of an identity and the one before it. All
+# messages are from the contact bob:
+#
+#     1 earlier  it has come to the old identity
+#     2 joined   a repeat whose files are joined, and whose original has not come
+#     3 deleted  an original that was deleted, and whose repeat has not come
+#     4 photos   its folder is unpacked; the inbox page has marked it as unread
+#     5 unsaved  its file could not be written
+#       taken    its parts were taken from the relay, because that had refused mail
+#       gone     its first part was downloaded, and another computer has then removed it
+#       left     its first part was downloaded, and is still at the relay
+#       sorting  a repeat with its parts, which a read has left in repeats/
+#
+# A search of the page has saved the index.
+write_folder() {
+	local ann name id mail=$config/identity.mail
+	new_home
+	rm "$config/identity.json"
+	holdmail identity new --relay $friend >owners
+	holdmail contact add bob "$(holdmail identity new --relay $friend --file bob.json)"
+	start_onion
+	behind '' holdmail send --identity bob.json "$(<owners)" earlier
+	behind '' holdmail read
+	ann=$(behind '' holdmail identity new --relay $friend --replace)
+	echo "$ann" >>owners
+	stop "$relay"
+	start_onion
+	mkdir envelopes
+	for name in joined deleted taken gone left sorting; do seal_raw $name; done
+	stop "$relay" # it would take the envelopes for repeated deposits
+	start_onion
+
+	start_proxy
+	deposit_sealed joined{.1,.2,} deleted.whole
+	holdmail read
+	holdmail delete 3
+	mkdir -p Photos/2026
+	echo 'A beach' >Photos/2026/beach.txt
+	holdmail send --identity bob.json "$ann" photos --attach Photos
+	holdmail read
+	echo 'Soup of the day' >menu.txt
+	holdmail send --identity bob.json "$ann" unsaved --attach menu.txt
+	chmod u-w "$mail/files"
+	if holdmail read; then return 1; fi
+	for name in 2 4; do record folder.json $name holdmail read $name --offline --json; done
+	use_inbox_page "$(basename "$mail"/seen/000004-* | cut -d - -f 2-)"
+
+	stop "$relay"
+	start_onion --max-recipient-messages 2
+	deposit_sealed taken.{1,2}
+	if deposit_sealed taken; then return 1; fi
+	holdmail read || true # this and each later read fail on the file of message 5
+	stop "$relay"
+	start_onion
+	id=$(deposit_sealed gone.1)
+	holdmail read || true
+	holdmail remove "$id"
+	deposit_sealed left.1
+	holdmail read || true
+	deposit_sealed sorting{.1,.2,}
+	chmod u-w "$mail/new"
+	holdmail read || true
+	chmod u+w "$mail"/{files,new}
+	stop "$relay"
+	stop "$proxy" || true
+	ls "$mail"/{left/*,parts-taken,parts-gone,repeats/*,repeated,deleted-whole,reserved,unopened/*.{unread,unsaved}} \
+		"$mail"/senders/{*.parts/{checked,*.folder},index.summary/*}
+	pack folder.tar.gz .config/holdmail/{contacts,identity*} owners envelopes data/holdmail.db
+}
+
+# use_inbox_page ID searches in the inbox page, and marks a message as unread.
+use_inbox_page() {
+	local page link session
+	holdmail inbox --offline >link.txt &
+	page=$!
+	await grep '#' link.txt
+	link=$(grep -om 1 'http://.*' link.txt)
+	session=$(call "${link%#*}session" -X POST -H "Authorization: Bearer ${link#*#}" | jq -r .session)
+	await prints '"left":0' call "${link%#*}state" -H "Authorization: Bearer $session" -d '{"search":"photos","count":10}'
+	call "${link%#*}unread" -H "Authorization: Bearer $session" -d "[\"$1\"]"
+	stop $page
+}
+
+# send_files NAME FLAG... sends the message that write_outbox describes.
+send_files() { holdmail send --retry 0 --mail "$1.mail" "$1" "$1" --attach a.txt --attach b.txt "${@:2}"; }
+
+# write_outbox leaves a relay, and a mail folder for each name below. Each has a message with that name as its text, and the files
+# a.txt and b.txt, for the recipient of that name. The proxy refuses whole envelopes, so that even these small files go in parts.
+#
+#     draft      sealed for the sender, because the recipient could not be looked up
+#     whole      one envelope, whose key its sender can open; the message "Later" waits behind it
+#     keyless    one envelope of a sender without an identity
+#     parts      parts that are messages, of which the relay has confirmed the first
+#     raw        the same with raw parts
+#     repeat     raw parts that were encrypted anew, because the recipient no longer announces them
+#     started    like raw, but send was killed before it had saved its progress
+#     unsent     one envelope of --no-outbox, which a proxy has answered with 502
+#     refused    one envelope that was given up, because its recipient was not on the list yet
+write_outbox() {
+	local name sender cid=did:cid:bagaaieraxdxq4fm2kjh6yqjxjor3t2idczkmxd4v7in4u353fa6m6sms2pnq
+	new_home
+	for name in whole keyless parts raw repeat started unsent refused; do
+		holdmail contact add $name "$(holdmail identity new --relay $friend --file $name.json)"
+		[ $name = refused ] || holdmail identity show --file $name.json >>owners
+	done
+	holdmail contact add draft $cid
+	for name in a b; do printf "$name%.0s" {1..100} >$name.txt; done
+	start_onion
+	for name in raw repeat started; do behind '' holdmail read --identity $name.json --mail scratch.mail; done # it announces raw parts
+
+	waits behind 503 send_files draft --gatekeeper $onion
+	waits behind 429 send_files whole
+	waits behind 429 holdmail send --retry 0 --mail whole.mail whole Later
+	mv "$config/identity.json" ann.json
+	waits behind 503 send_files keyless --anonymous
+	mv ann.json "$config/identity.json"
+	for name in parts raw; do waits behind '413 pass pass 503' send_files $name; done
+	waits behind '413 pass 503' send_files repeat
+	behind '' holdmail fetch --identity repeat.json --out fetched
+	waits behind 'pass 503' holdmail outbox --mail repeat.mail --send
+	waits behind 502 send_files unsent --no-outbox
+	waits behind 503 send_files refused
+	behind '' holdmail outbox --mail refused.mail --send || true
+	start_proxy 413 pass pass hang
+	holdmail send --mail started.mail started started --attach a.txt --attach b.txt &
+	sender=$!
+	await rm hanging
+	kill -9 $sender "$proxy"
+	wait $sender "$proxy" || true
+	stop "$relay"
+	holdmail identity show --file refused.json >>owners
+
+	for name in draft:'"draft":true' whole:'"whole":' keyless:'"messageID":' parts:'"receipt":' raw:'"raw":true' repeat:'"start":' \
+		started:'"resumes":true' refused:'"given up"'; do
+		grep -rq "${name#*:}" "${name%%:*}.mail/outbox"
+	done
+	ls whole.mail/outbox/*.followed unsent.mail/unsent/*
+	pack outbox.tar.gz --exclude scratch.mail .config/holdmail/contacts owners {a,b}.txt ./*.{json,mail} data/holdmail.db
+}
+
+# post_part DID TEXT deposits a part that nobody can open, and prints its receipt.
+post_part() {
+	jq -cjn --arg did "$1" --arg text "$2" '{protected: ({holdmail_part: true} | @base64 | gsub("="; "")), iv: "aXY", ciphertext: $text,
+		tag: "dGFn", recipients: [{header: {kid: ($did + "#key-1")}, encrypted_key: "a2V5"}]}' |
+		call $url/didcomm --data-binary @- -o /dev/null -w '%header{holdmail-receipt}\n'
+}
+
+# fill_rows NAME gives a relay the rows of readers and receipts, in three runs that end with a kill. Ann's reader takes raw parts,
+# and Bob's does not. Her parts are first and second, from two runs. He has discarded his part. The last relay goes on running.
+fill_rows() {
+	local ann bob
+	ann=$(holdmail identity show) bob=$(holdmail identity show --file bob.json)
+	start
+	holdmail read --mail scratch.mail
+	record rows.json "$1 first" lines <(post_part "$ann" first)
+	record rows.json "$1 discarded" lines <(post_part "$bob" discarded)
+	holdmail remove --identity bob.json "$(holdmail fetch $url --identity bob.json --keep | jq -r .id)" | grep -x '1 removed'
+	for _ in 1 2; do
+		kill -9 "$relay"
+		wait "$relay" || true
+		start
+	done
+	record rows.json "$1 second" lines <(post_part "$ann" second)
+}
+
+# write_rows saves the stores of fill_rows: the data folder of a killed relay, both kinds of backup, and the keys of Redis.
+write_rows() {
+	new_home
+	{ holdmail identity show && holdmail identity new --relay $public --file bob.json; } >owners
+	export HOLDMAIL_DATA=~/data HOLDMAIL_MAILBOXES=~/owners HOLDMAIL_PUBLIC_URL=$public
+	record rows.json links lines <(holdmail identity show --link && holdmail identity show --link --file bob.json)
+	start
+	deposit counted "$(holdmail identity show)" # traffic.json then exists
+	holdmail fetch --out fetched
+	stop "$relay"
+	fill_rows file
+	holdmail backup backup.db
+	: >relay.env
+	holdmail backup --whole --unencrypted --env-file relay.env whole.tar
+	kill -9 "$relay"
+	wait "$relay" || true
+	grep -q '"gaps".*"running"' data/traffic.json
+	for row in '#readers/' '#receipts/ledger'; do grep -q $row backup.db; done
+	pack rows.tar.gz --exclude '*.sock' owners data backup.db whole.tar
+
+	start_redis
+	export ARCHON_DIDCOMM_DB=redis ARCHON_REDIS_URL=redis://127.0.0.1:6379 HOLDMAIL_DATA=~/redis
+	fill_rows redis
+	stop "$relay"
+	dump_redis rows.txt
+	for row in '#readers/' '#receipts/ledger'; do grep -q $row $out/rows.txt; done
+}
+
+# write_killed leaves the whole state folder of a pull that was killed in the second of three deliveries. The first is accepted
+# only according to the file of results. The hook passes the output of its script on to senders.
+write_killed() {
+	local pull body
+	new_home
+	holdmail hook new shop --answer output
+	printf '#!/bin/sh\ngrep first || { touch hangs; exec sleep 600; }\n' >program
+	chmod +x program
+	CONCH_RELAY_SETUP=$(holdmail pair --show) ARCHON_DIDCOMM_DB=memory start
+	holdmail pull --relay $url --exec ~/program --once
+	for body in first second third; do call "$(hook shop)" -d $body; done
+	holdmail pull --relay $url --exec ~/program &
+	pull=$!
+	await test -e hangs -a -s "$state/pull-ledger.db-results"
+	kill -9 $pull
+	wait $pull || true
+	stop "$relay"
+	pack killed.tar.gz --exclude '*.sock' .config/holdmail/hooks .local
+	record killed.json log holdmail hook log --json
 }
 
 python3 -c 'import ctypes; exit(ctypes.CDLL(None).adjtimex(ctypes.create_string_buffer(512)) != 5)' ||
