@@ -1,17 +1,16 @@
-//go:build slow
+//go:build long
 
 package e2e
 
 import (
-	"fmt"
-	"net/http"
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/tests/e2e/internal/faultdisk"
 )
+
+// These counts include what the kernel writes back on its own, for example after a sync by another program.
 
 // untimedCard returns a card whose counts do not depend on the speed of the machine. By default, ext4 commits its journal
 // every five seconds.
@@ -63,7 +62,7 @@ func TestALargeBodyIsWrittenOnce(t *testing.T) {
 
 // Release 12 took 23 flushes and 307,200 bytes for the first step, 8 and 360,448 for the last, and nothing for the others.
 // The limits leave room for the metadata of ext4, which the kernel may write back at any time, but not for the 512 KiB of a log.
-func TestAnIdleRelayWritesNoRedoLog(t *testing.T) {
+func TestAnIdleRelayWritesLittle(t *testing.T) {
 	t.Parallel()
 	card, h := untimedCard(t), newHomeComputer(t, "HOLDMAIL_DISK_FLOOR=0")
 	h.relay.Dir = filepath.Join(card.Dir, "data")
@@ -76,12 +75,7 @@ func TestAnIdleRelayWritesNoRedoLog(t *testing.T) {
 			t.Errorf("%s: want at most %d flushes and %d bytes", step, flushes, bytes)
 		}
 	}
-	poll := func() {
-		for range 3 {
-			h.run(t, "pull", "--once", "--relay", h.relay.URL, "--to", h.receiver.URL)
-			wantEnvelopes(t, h.relay, newWallet(t), nil)
-		}
-	}
+	poll := func() { h.pollInVain(t) }
 	wantAtMost("the first start", 30, 400_000, func() { h.relay.start(t) })
 	poll() // registers the hook, which is a change
 	wantAtMost("polls", 2, 32<<10, poll)
@@ -90,9 +84,8 @@ func TestAnIdleRelayWritesNoRedoLog(t *testing.T) {
 		h.relay.start(t)
 		poll()
 	})
-	wantAtMost("a poll whose time is saved, and the stop", 14, 450_000, func() { // that is once in an hour
-		path := fmt.Sprint("/relay/v1/next?wait=0&now=", time.Now().Add(2*time.Hour).UnixMilli())
-		wantType(t, h.relay.send(t, request{Method: http.MethodGet, Path: path, Header: header("Authorization", "Bearer "+h.token(t))}), http.StatusOK)
+	wantAtMost("a poll whose time is saved, and the stop", 14, 450_000, func() {
+		h.pollAfterHours(t)
 		h.relay.stop(t)
 	})
 }
