@@ -224,7 +224,7 @@ func serve(t testing.TB, h http.HandlerFunc) string {
 
 func TestUnreachableProxyIsTemporary(t *testing.T) {
 	_, base := newRelay(t)
-	c, err := client.NewWith(base, outgoing.Dialer{Rule: outgoing.Rule{TorProxy: porttest.Closed(t), Always: true}})
+	c, err := client.NewWith(base, outgoing.Dialer{TorProxy: porttest.Closed(t), Always: true})
 	if err != nil {
 		t.Fatal(err)
 	}

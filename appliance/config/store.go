@@ -118,15 +118,16 @@ func writtenLater(a, b Config) bool {
 
 // wayOut returns the advice to write the values that are in force into the file. The usual commands can then move the mail.
 func wayOut(literal map[string]string) string {
-	command := "holdmail config set"
+	var command strings.Builder
+	command.WriteString("holdmail config set")
 	for _, name := range slices.Sorted(maps.Keys(literal)) {
 		value := literal[name]
 		if s, _ := find(name); s.holds.has(password) {
 			value = withoutLogin(value)
 		}
-		command += " " + terminal.ShellWord(name+"="+value)
+		command.WriteString(" " + terminal.ShellWord(name+"="+value))
 	}
-	return "Before you move the mail with holdmail setup --data or holdmail migrate, write its current folder into the file: " + command
+	return "Before you move the mail with holdmail setup --data or holdmail migrate, write its current folder into the file: " + command.String()
 }
 
 // Remember tells the next start which store the relay has used. Call it once the relay has opened that.

@@ -40,7 +40,7 @@ func TestWhichHostsNeedTor(t *testing.T) {
 }
 
 func TestALocalNameMustHaveALocalAddress(t *testing.T) {
-	d := Dialer{Rule: Rule{OnlyTor: true}}
+	d := Dialer{OnlyTor: true}
 	for address, want := range map[string]error{
 		"192.168.1.20:80": nil, "[::1]:80": nil, "100.100.1.1:80": nil,
 		"93.184.216.34:80": errPublic, "[2002:5db8:d822::1]:80": errPublic, "[2001:0:4136:e378::1]:80": errPublic,
@@ -73,12 +73,12 @@ func TestWhereTorIsLookedFor(t *testing.T) {
 	} {
 		t.Setenv("all_proxy", "") // first, because Windows takes both for one variable
 		t.Setenv("ALL_PROXY", tt.all)
-		d := Dialer{Rule: Rule{TorProxy: tt.named, FindTor: true}, Proxy: environment(tt.plain, tt.secure)}
+		d := Dialer{TorProxy: tt.named, FindTor: true, Proxy: environment(tt.plain, tt.secure)}
 		if got := fmt.Sprint(d.proxies("name.onion")); got != tt.want {
 			t.Errorf("%+v: %s", tt, got)
 		}
 	}
-	if got := (Dialer{Rule: Rule{OnlyTor: true}, Proxy: environment("socks5://b:2", "")}).proxies("name.onion"); got != nil {
+	if got := (Dialer{OnlyTor: true, Proxy: environment("socks5://b:2", "")}).proxies("name.onion"); got != nil {
 		t.Errorf("without FindTor: %v", got)
 	}
 }
@@ -92,7 +92,7 @@ func TestNothingReplacesTor(t *testing.T) {
 		lookups++
 		return nil, errors.New("no name server")
 	}}
-	d := Dialer{Rule: Rule{OnlyTor: true}, Proxy: func(*http.Request) (*url.URL, error) { return nil, errors.New("the HTTP proxy was asked") }}
+	d := Dialer{OnlyTor: true, Proxy: func(*http.Request) (*url.URL, error) { return nil, errors.New("the HTTP proxy was asked") }}
 	for proxy, want := range map[string]string{"": ErrNoProxy.Error(), closed: "proxyconnect tcp: nothing listens at " + closed} {
 		d.TorProxy = proxy
 		for _, transport := range []*http.Transport{d.Transport(), d.ClientTransport()} {
@@ -137,7 +137,7 @@ func TestAConnectionThroughTorHasItsOwnLimit(t *testing.T) {
 		asked <- grantConnection(conn)
 	}()
 	// No direct connection could meet this limit.
-	conn, err := Dialer{Rule: Rule{TorProxy: l.Addr().String(), OnlyTor: true}, Timeout: 1}.DialContext(t.Context(), "tcp", "relay.invalid:443")
+	conn, err := Dialer{TorProxy: l.Addr().String(), OnlyTor: true, Timeout: 1}.DialContext(t.Context(), "tcp", "relay.invalid:443")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -69,7 +69,7 @@ func TestUnderTorsocksOnlyANamedProxyReplacesItsOwn(t *testing.T) {
 	} {
 		t.Run(tt.variables, func(t *testing.T) {
 			useTorsocks(t, "SOCKS5Password secret", tt.variables)
-			if got := fmt.Sprint(Dialer{Rule: Rule{TorProxy: tt.named, FindTor: true}}.proxies("name.onion")); got != tt.want {
+			if got := fmt.Sprint(Dialer{TorProxy: tt.named, FindTor: true}.proxies("name.onion")); got != tt.want {
 				t.Errorf("got %s, want %s", got, tt.want)
 			}
 		})

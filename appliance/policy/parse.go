@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 )
 
 // Limits of a record. No valid one comes near the last two.
@@ -216,8 +217,8 @@ func wrong(code, format string, args ...any) *Error {
 
 // in returns e after putting names and indexes before its path.
 func (e *Error) in(parents ...any) *Error {
-	for i := len(parents) - 1; i >= 0; i-- {
-		e.path = fmt.Sprintf("/%v%s", parents[i], e.path)
+	for _, parent := range slices.Backward(parents) {
+		e.path = fmt.Sprintf("/%v%s", parent, e.path)
 	}
 	return e
 }

@@ -84,7 +84,7 @@ func wantOutputOfTheREADME(t *testing.T, out string) {
 	t.Helper()
 	_, examples, _ := strings.Cut(outside(t, "cat README.md"), "\n    $ ")
 	differs := regexp.MustCompile(`\w*\\\.\\\.\\\.|\d+ms|\d{4}-.*`) // an abbreviation, a duration or a date
-	for _, block := range strings.Split("    $ "+examples, "\n\n") {
+	for block := range strings.SplitSeq("    $ "+examples, "\n\n") {
 		if !strings.HasPrefix(block, "    $ ") {
 			continue
 		}

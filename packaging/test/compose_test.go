@@ -25,7 +25,7 @@ func TestBothDockerfilesRunTheProgramAlike(t *testing.T) {
 
 func TestTheRecipeForAnOwnImageHasTheVariablesOfOurs(t *testing.T) {
 	recipe := strings.Fields(outside(t, `grep '^    ENV ' docs/docker.md`))
-	for _, want := range strings.Fields("HOME=/ " + outside(t, `grep -o 'HOLDMAIL_.*=.*' packaging/docker/Dockerfile`)) {
+	for want := range strings.FieldsSeq("HOME=/ " + outside(t, `grep -o 'HOLDMAIL_.*=.*' packaging/docker/Dockerfile`)) {
 		if !slices.Contains(recipe, want) {
 			t.Errorf("%s lacks %s", recipe, want)
 		}

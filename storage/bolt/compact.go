@@ -71,8 +71,8 @@ func (s *Store) compact(ctx context.Context) (done Compacted, err error) {
 	}
 	// The last one that closes the old file waits until the disk has freed it. That must not be the writer.
 	defer old.Close()
-	c := compaction{store: s, path: path, old: old, errors: guard.NewCommitAborter(path)}
-	c.copier = copier{from: s.view, space: s.writer.space, spareBytes: depositSpareBytes, slow: true, progress: func(int64) {}}
+	c := compaction{store: s, path: path, old: old, errors: guard.NewCommitAborter(path),
+		from: s.view, space: s.writer.space, spareBytes: depositSpareBytes, slow: true, progress: func(int64) {}}
 	c.streamed = s.mustStream()
 	done.Before = s.writer.space.Size()
 	if err := c.checkRoom(); err != nil {

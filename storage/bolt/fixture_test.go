@@ -117,9 +117,7 @@ func writeCopiedFixture(t *testing.T, path string) {
 	t.Helper()
 	s := newFixture(t, path, OptionsWithoutLog(smallOptions()))
 	err := s.Transfer().Copy(t.Context(), otherStore(), []storage.ReadEnvelope{{
-		KeptEnvelope: storage.KeptEnvelope{
-			Position: 5, Copies: []storage.KeptCopy{{Owner: storage.Name(ownerOf("ann"))}}, Received: createdAt(), Left: time.Minute,
-		},
+		Position: 5, Copies: []storage.KeptCopy{{Owner: storage.Name(ownerOf("ann"))}}, Received: createdAt(), Left: time.Minute,
 		Content: []byte("copied"),
 	}})
 	if err = errors.Join(err, s.Close()); err != nil {

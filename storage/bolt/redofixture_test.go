@@ -60,9 +60,8 @@ func loggedChanges(t *testing.T, s *Store) []func() error {
 		func() error { _, err := home.Remove(ctx, []string{fixtureDelivery(2)}); return err },
 		func() error { return home.Register(ctx, []storage.Hook{storage.Hook(ownerOf("other"))}) },
 		func() error {
-			return s.Transfer().Copy(ctx, otherStore(), []storage.ReadEnvelope{{Content: []byte("copied"), KeptEnvelope: storage.KeptEnvelope{
-				Position: 5, Copies: []storage.KeptCopy{{Owner: storage.Name(ownerOf("gus"))}}, Received: createdAt(), Left: time.Hour,
-			}}})
+			return s.Transfer().Copy(ctx, otherStore(), []storage.ReadEnvelope{{Content: []byte("copied"),
+				Position: 5, Copies: []storage.KeptCopy{{Owner: storage.Name(ownerOf("gus"))}}, Received: createdAt(), Left: time.Hour}})
 		},
 		func() error {
 			s.opts.Clock.(*clock.Fake).Advance(time.Minute) // ann's short-lived message

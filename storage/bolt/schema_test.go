@@ -31,9 +31,8 @@ func newEveryKind(t *testing.T, records int) (raw []byte) {
 	for i := range records {
 		name := fmt.Sprint("owner", i)
 		hooks = append(hooks, storage.Hook(ownerOf(name)))
-		envelopes = append(envelopes, storage.ReadEnvelope{Content: []byte("copied"), KeptEnvelope: storage.KeptEnvelope{
-			Position: uint64(i + 1), Left: time.Hour, Copies: []storage.KeptCopy{{Owner: storage.NameOf("ann")}},
-		}})
+		envelopes = append(envelopes, storage.ReadEnvelope{Content: []byte("copied"),
+			Position: uint64(i + 1), Left: time.Hour, Copies: []storage.KeptCopy{{Owner: storage.NameOf("ann")}}})
 		addEveryKind(t, s, name)
 	}
 	must(t, s.Hooks().Of(storage.Computer{1}).Register(t.Context(), hooks))

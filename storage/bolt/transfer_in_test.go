@@ -22,9 +22,8 @@ func TestTheListOfCopiedMailGoesOnceThatHasExpired(t *testing.T) {
 	c := clock.NewFake(createdAt())
 	o.Clock = c
 	s := mustOpen(t, path, o)
-	e := storage.ReadEnvelope{Content: []byte("mail"), KeptEnvelope: storage.KeptEnvelope{
-		Position: 1, Left: time.Hour, Copies: []storage.KeptCopy{{Owner: storage.NameOf("ann")}},
-	}}
+	e := storage.ReadEnvelope{Content: []byte("mail"),
+		Position: 1, Left: time.Hour, Copies: []storage.KeptCopy{{Owner: storage.NameOf("ann")}}}
 	if err := s.Transfer().Copy(t.Context(), storage.Origin{1}, []storage.ReadEnvelope{e}); err != nil {
 		t.Fatal(err)
 	}
@@ -51,9 +50,8 @@ func TestTheListOfCopiedMailGoesWithoutARestart(t *testing.T) {
 	o, c := smallOptions(), clock.NewFake(createdAt())
 	o.Clock = c
 	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
-	must(t, s.Transfer().Copy(t.Context(), otherStore(), []storage.ReadEnvelope{{Content: []byte("mail"), KeptEnvelope: storage.KeptEnvelope{
-		Position: 1, Left: time.Hour, Copies: []storage.KeptCopy{{Owner: storage.NameOf("ann")}},
-	}}}))
+	must(t, s.Transfer().Copy(t.Context(), otherStore(), []storage.ReadEnvelope{{Content: []byte("mail"),
+		Position: 1, Left: time.Hour, Copies: []storage.KeptCopy{{Owner: storage.NameOf("ann")}}}}))
 	ctx, stop := context.WithCancel(t.Context())
 	ticks := make(chan time.Time)
 	var running sync.WaitGroup
@@ -71,9 +69,8 @@ func TestTheListOfCopiedMailGoesWithoutARestart(t *testing.T) {
 }
 
 func envelopeAt(position uint64, size int) storage.ReadEnvelope {
-	return storage.ReadEnvelope{Content: make([]byte, size), KeptEnvelope: storage.KeptEnvelope{
-		Position: position, Left: time.Hour, Copies: []storage.KeptCopy{{Owner: storage.NameOf("ann")}},
-	}}
+	return storage.ReadEnvelope{Content: make([]byte, size),
+		Position: position, Left: time.Hour, Copies: []storage.KeptCopy{{Owner: storage.NameOf("ann")}}}
 }
 
 func TestAClosedStoreConfirmsNoStepOfATransfer(t *testing.T) {

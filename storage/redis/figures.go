@@ -44,7 +44,7 @@ func (s *Store) Figures(ctx context.Context) (storage.Figures, error) {
 		return storage.Figures{}, fmt.Errorf("counting policies: %w", err)
 	}
 	return storage.Figures{
-		Totals: storage.Totals{Bytes: r.number(0), Messages: r.number(1)}, Mailboxes: int(r.number(2)), Oldest: r.time(3),
+		Bytes: r.number(0), Messages: r.number(1), Mailboxes: int(r.number(2)), Oldest: r.time(3),
 		Policies: policies, Partial: !whole,
 	}, nil
 }

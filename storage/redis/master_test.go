@@ -24,13 +24,13 @@ func TestWhichSentinelIsBelieved(t *testing.T) {
 		last, want report
 	}{
 		{"the latest failover counts", []answer{{report: old}, {report: old}, {report: next}}, old, next},
-		{"without epochs, the latest change", []answer{{report: report{master: "a"}}, {report: report{master: "b"}, switched: 1}}, report{}, report{master: "b"}},
+		{"without epochs, the latest change", []answer{{master: "a"}, {master: "b", switched: 1}}, report{}, report{master: "b"}},
 		{"a replica is healthy if one says so", []answer{{report: fewer}, {report: old}, down}, old, old},
 		{"a majority can give up a replica", []answer{{report: fewer}, {report: fewer}, down}, old, fewer},
 		{"a minority cannot", []answer{{report: fewer}, down, down}, old, old},
 		{"a minority cannot undo a failover", []answer{{report: old}, down, down}, next, next},
 		{"a minority can report one", []answer{{report: next}, down, down}, old, next},
-		{"one that lists the replicas is enough", []answer{{report: report{master: "a", epoch: 1, unlisted: io.EOF}}, {report: old}}, report{}, old},
+		{"one that lists the replicas is enough", []answer{{master: "a", epoch: 1, unlisted: io.EOF}, {report: old}}, report{}, old},
 		{"a replica is given up if all say so", []answer{{report: without("x", "y")}, {report: without("y")}, down}, old, without("y")},
 		{"and not by a minority", []answer{{report: without("x", "y")}, down, down}, without("y"), report{master: "a", listed: 2, healthy: 1, givenUp: []string{"y"}}},
 		{"nor by a minority at the start", []answer{{report: without("x")}, down, down}, report{}, report{master: "a", listed: 2, healthy: 2}},

@@ -42,7 +42,7 @@ func TestMigrationSkipsNoPolicyWhenTheServerIsReplaced(t *testing.T) {
 	t.Parallel()
 	s, server, replace := replaceable(t)
 	for i := range severalPages {
-		p := storage.KeptPolicy{Recipient: storage.NameOf(fmt.Sprint(i)), PolicyRecord: storage.PolicyRecord{Revision: 1, Document: []byte("{}")}}
+		p := storage.KeptPolicy{Recipient: storage.NameOf(fmt.Sprint(i)), Revision: 1, Document: []byte("{}")}
 		if err := s.Transfer().SetPolicy(t.Context(), p); err != nil {
 			t.Fatal(err)
 		}

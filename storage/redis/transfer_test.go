@@ -32,9 +32,8 @@ func lastError[T storage.KeptEnvelope | storage.CopiedEnvelope | storage.KeptPol
 }
 
 func envelopeFor(recipient string, position uint64) storage.ReadEnvelope {
-	return storage.ReadEnvelope{Content: []byte("mail"), KeptEnvelope: storage.KeptEnvelope{
-		Position: position, Left: time.Hour, Copies: []storage.KeptCopy{{ID: fmt.Sprint(position), Recipient: recipient}},
-	}}
+	return storage.ReadEnvelope{Content: []byte("mail"),
+		Position: position, Left: time.Hour, Copies: []storage.KeptCopy{{ID: fmt.Sprint(position), Recipient: recipient}}}
 }
 
 // A migration removes at the source what the target has confirmed, and at the target what the source has not listed.

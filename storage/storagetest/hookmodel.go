@@ -106,9 +106,9 @@ func testHookModel(t *testing.T, open Open) {
 			"acknowledge": func(r *rapid.T) {
 				var ids []string
 				want := 0
-				for i := len(p.kept) - 1; i >= 0; i-- {
+				for i, d := range slices.Backward(p.kept) {
 					if rapid.Bool().Draw(r, "this one") {
-						d := p.kept[i]
+
 						ids = append(ids, d.ID)
 						if p.now-d.born < time.Hour {
 							want++

@@ -224,9 +224,9 @@ func testModel(t *testing.T, open Open) {
 				name := rapid.SampledFrom(modelNames).Draw(r, "name")
 				var ids []string
 				want := 0
-				for i := len(p.kept) - 1; i >= 0; i-- {
+				for i, c := range slices.Backward(p.kept) {
 					if rapid.Bool().Draw(r, "this one") {
-						c := p.kept[i]
+
 						ids = append(ids, c.id)
 						if c.recipient == name {
 							if p.now < c.expires {

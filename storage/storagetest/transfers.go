@@ -35,9 +35,8 @@ var origin = storage.Origin{1}
 
 // elsewhere returns an envelope of another store.
 func elsewhere(position uint64, body string, recipients ...string) storage.ReadEnvelope {
-	e := storage.ReadEnvelope{Content: []byte(body), KeptEnvelope: storage.KeptEnvelope{
-		Position: position, Received: start.Add(-time.Hour), Left: 30 * time.Minute, Size: int64(len(body)),
-	}}
+	e := storage.ReadEnvelope{Content: []byte(body),
+		Position: position, Received: start.Add(-time.Hour), Left: 30 * time.Minute, Size: int64(len(body))}
 	for _, r := range recipients {
 		e.Copies = append(e.Copies, storage.KeptCopy{ID: fmt.Sprintf("%d-%.8s", position, storage.NameOf(r)), Owner: storage.NameOf(r), Recipient: r})
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"strings"
 	"sync"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
@@ -15,13 +16,14 @@ func Warn(format string, args ...any) { WarnEach([]string{WarningText(format, ar
 
 // WarningText is like fmt.Sprintf. It adds advice if the text ends with an error that a container's mount may have caused.
 func WarningText(format string, args ...any) string {
-	text := fmt.Sprintf(format, args...)
+	var text strings.Builder
+	fmt.Fprintf(&text, format, args...)
 	for _, arg := range args {
 		if err, ok := arg.(error); ok {
-			text += mountAdvice(text, err)
+			text.WriteString(mountAdvice(text.String(), err))
 		}
 	}
-	return text
+	return text.String()
 }
 
 // Tell prints news that is no warning. It returns an error if that cannot be written.

@@ -7,7 +7,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/wallet/simple"
 	"github.com/holdmail/holdmail/appliance/policy"
-	"github.com/holdmail/holdmail/appliance/status"
 )
 
 func TestHowRulesBringMailToARelay(t *testing.T) {
@@ -50,7 +49,7 @@ func TestHowRulesBringMailToARelay(t *testing.T) {
 }
 
 func TestANoteFollowsTheCountOfALoss(t *testing.T) {
-	three := LossCount{Loss: status.Loss{Count: 3}}
+	three := LossCount{Count: 3}
 	for origin, want := range map[Origin][2]string{
 		{}:                {"fetched. Fetch", "counts). Fetch"},
 		{Copied: true}:    {"fetched; that mail may have been copies. Fetch", "counts); that mail may have been copies from"},

@@ -97,11 +97,12 @@ func UnreadText(places []string, file string, relays []string) string {
 
 // ListCommand returns the command that sets the relays of the identity in a file.
 func ListCommand(file string, relays []string) string {
-	command := "holdmail identity relays" + FileFlag("--file", file)
+	var command strings.Builder
+	command.WriteString("holdmail identity relays" + FileFlag("--file", file))
 	for _, relay := range relays {
-		command += " " + terminal.ShellWord(relay)
+		command.WriteString(" " + terminal.ShellWord(relay))
 	}
-	return command
+	return command.String()
 }
 
 // FileFlag returns a flag that names an identity file, after a space, or "" for the default file.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -174,9 +175,7 @@ func (r *relay) ack(w http.ResponseWriter, q *http.Request) {
 			r.acked = append(r.acked, id)
 		}
 	}
-	for id, a := range body.Answers {
-		r.answers[id] = a
-	}
+	maps.Copy(r.answers, body.Answers)
 	io.WriteString(w, `{"acked":1}`)
 }
 

@@ -29,7 +29,7 @@ type stock struct {
 func fullStock(n int) *stock {
 	s := &stock{records: map[int]found{}, caps: storage.PolicyCaps{Bytes: int64(n), SourceBytes: int64(n)}, nextKey: n}
 	for i := range n {
-		s.records[i] = found{Record: record{Key: i, Size: 1, Set: time.Duration(i) * time.Millisecond}}
+		s.records[i] = found{Key: i, Size: 1, Set: time.Duration(i) * time.Millisecond}
 	}
 	return s
 }
@@ -78,7 +78,7 @@ func TestARoomSeesWhatOthersHaveDone(t *testing.T) {
 	var one, other policyroom.Room[int, string]
 	now := 100 * day
 	got := []int{s.add(t, &one, now), s.add(t, &other, now)}
-	s.records[2] = found{Record: record{Key: 2, Size: 1, Set: now}}             // used
+	s.records[2] = found{Key: 2, Size: 1, Set: now}                             // used
 	s.records[3] = found{Record: s.records[3].Record, OwnerUntil: now + day/2}  // its owner is forgotten soon
 	s.records[4] = found{Record: s.records[4].Record, OwnerUntil: now + 10*day} // and this one later
 	for _, later := range []time.Duration{0, day/2 - 1, day / 2, 10*day - 1, 10 * day} {

@@ -84,7 +84,7 @@ func TestAddressThatFailsIsForgotten(t *testing.T) {
 
 func FuzzAnswer(f *testing.F) {
 	name := dnsmessage.MustNewName("home.local.")
-	query := dnsmessage.Message{Header: dnsmessage.Header{ID: 7}, Questions: []dnsmessage.Question{{Name: name, Type: dnsmessage.TypeA, Class: dnsmessage.ClassINET}}}
+	query := dnsmessage.Message{ID: 7, Questions: []dnsmessage.Question{{Name: name, Type: dnsmessage.TypeA, Class: dnsmessage.ClassINET}}}
 	record := func(name string, a ...byte) dnsmessage.Resource {
 		return dnsmessage.Resource{Header: dnsmessage.ResourceHeader{Name: dnsmessage.MustNewName(name)}, Body: &dnsmessage.AResource{A: [4]byte(a)}}
 	}

@@ -28,7 +28,7 @@ func fromNeighbours(ctx context.Context, host string) ([]netip.Addr, error) {
 		return nil, err
 	}
 	query := dnsmessage.Message{
-		Header:    dnsmessage.Header{ID: uint16(rand.Uint32())},
+		ID:        uint16(rand.Uint32()),
 		Questions: []dnsmessage.Question{{Name: name, Type: dnsmessage.TypeA, Class: dnsmessage.ClassINET}},
 	}
 	conn, err := net.ListenUDP("udp4", nil)

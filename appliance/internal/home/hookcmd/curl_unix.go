@@ -19,20 +19,21 @@ const maxArgument = 100 << 10
 // curl returns a shell command that sends a request with curl, exact to the byte. It is safe to paste:
 // whatever the sender wrote, the shell and the terminal see only printable characters in quotes.
 func curl(r *http.Request, body []byte) string {
-	command := "curl --globoff --path-as-is " + curlMethod(r.Method, len(body)) + shellQuote(r.URL.String())
+	var command strings.Builder
+	command.WriteString("curl --globoff --path-as-is " + curlMethod(r.Method, len(body)) + shellQuote(r.URL.String()))
 	if strings.Contains(r.URL.RawQuery, "#") { // curl omits it, and all that follows
-		command += " \\\n  --request-target " + shellQuote(r.URL.RequestURI())
+		command.WriteString(" \\\n  --request-target " + shellQuote(r.URL.RequestURI()))
 	}
 	for _, header := range curlHeaders(r, len(body)) {
-		command += " \\\n  -H " + shellQuote(header)
+		command.WriteString(" \\\n  -H " + shellQuote(header))
 	}
 	switch {
 	case len(body) == 0:
-		return command
+		return command.String()
 	case isPlain(body):
-		return command + " \\\n  --data-raw " + shellQuote(string(body))
+		return command.String() + " \\\n  --data-raw " + shellQuote(string(body))
 	default:
-		return fmt.Sprintf("printf %%s %s | base64 -d | %s \\\n  --data-binary @-", shellQuote(base64.StdEncoding.EncodeToString(body)), command)
+		return fmt.Sprintf("printf %%s %s | base64 -d | %s \\\n  --data-binary @-", shellQuote(base64.StdEncoding.EncodeToString(body)), command.String())
 	}
 }
 

@@ -39,7 +39,7 @@ func (f hookFolder) flags() changeFlags {
 func (f hookFolder) secret(text string) secretFlag { return secretFlag{f.write("secret", text)} }
 
 func (f hookFolder) add(name, secret string, to ...string) error {
-	return hookNew{Name: name, optionFlags: optionFlags{To: to, Verify: "github"}, secretFlag: f.secret(secret), changeFlags: f.flags()}.Run(f.t.Context())
+	return hookNew{Name: name, To: to, Verify: "github", secretFlag: f.secret(secret), changeFlags: f.flags()}.Run(f.t.Context())
 }
 
 func (f hookFolder) setSecret(name, secret string) error {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
-	"github.com/holdmail/holdmail/appliance/internal/home"
 	"github.com/holdmail/holdmail/appliance/internal/home/deliverylog"
 	"github.com/holdmail/holdmail/appliance/internal/home/pullcmd"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
@@ -71,7 +70,7 @@ func (c *checks) wait() {
 func (s *server) findings(ctx context.Context) (found []doctor.Finding) {
 	ctx, cancel := context.WithTimeout(ctx, 2*relayTimeout)
 	defer cancel()
-	c := pullcmd.Check{Flags: home.Flags{Settings: s.flags.Settings}, Log: s.useLog}
+	c := pullcmd.Check{Settings: s.flags.Settings, Log: s.useLog}
 	err := cli.Parse(&c, "--key", s.flags.Key, "--state", s.flags.State)
 	if err == nil {
 		found, err = c.Findings(ctx, false)

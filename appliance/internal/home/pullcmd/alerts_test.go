@@ -23,7 +23,7 @@ func TestPullOnceAlertsOnceAndShowsAFailure(t *testing.T) {
 		posts <- string(text)
 	}))
 	defer phone.Close()
-	d := Check{Flags: f, targetFlags: targetFlags{Exec: os.Args[0]}}
+	d := Check{Flags: f, Exec: os.Args[0]}
 	c := Pull{Flags: f, targetFlags: d.targetFlags, LogMax: 1 << 20, LogDays: logAge{days: 7}, LedgerMax: 1 << 20, Once: true, AlertURL: phone.URL + "/secret-topic"}
 	for i, tt := range []struct {
 		broken, dismiss bool

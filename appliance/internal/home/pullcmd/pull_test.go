@@ -77,7 +77,7 @@ func TestPullOnceHandsOverADelivery(t *testing.T) {
 	defer program.Close()
 
 	f.Relay, f.State = relay.URL, filepath.Join(f.State, "new", "state")
-	c := Pull{Flags: f, targetFlags: targetFlags{To: program.URL + "/in/{hook}"}, LogMax: 1 << 20, LogDays: logAge{days: 7}, LedgerMax: 1 << 20, Once: true}
+	c := Pull{Flags: f, To: program.URL + "/in/{hook}", LogMax: 1 << 20, LogDays: logAge{days: 7}, LedgerMax: 1 << 20, Once: true}
 	if err := os.WriteFile(f.Hooks, []byte("app secret-id\nshop other-id to=http://shop..lan\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -204,7 +204,7 @@ func startPull(t *testing.T, f home.Flags) (c Pull, stop func()) {
 	}))
 	t.Cleanup(relay.Close)
 	f.Relay = relay.URL
-	c = Pull{Flags: f, targetFlags: targetFlags{To: relay.URL}, LogMax: 1 << 20, LogDays: logAge{days: 7}, LedgerMax: 1 << 20}
+	c = Pull{Flags: f, To: relay.URL, LogMax: 1 << 20, LogDays: logAge{days: 7}, LedgerMax: 1 << 20}
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- c.Run(ctx) }()

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli"
-	"github.com/holdmail/holdmail/appliance/internal/home"
 	"github.com/holdmail/holdmail/appliance/internal/home/deliverylog"
 	"github.com/holdmail/holdmail/appliance/internal/home/pullcmd"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
@@ -50,7 +49,7 @@ func Run(ctx context.Context, f deliverylog.Flags, selection history.Selection, 
 
 // handOver hands over deliveries that wait.
 func handOver(ctx context.Context, f deliverylog.Flags, numbers []uint64) error {
-	c := pullcmd.Pull{Flags: home.Flags{Settings: f.Settings}}
+	c := pullcmd.Pull{Settings: f.Settings}
 	if err := cli.Parse(&c, "--once", "--offline", "--key", f.Key, "--state", f.State); err != nil {
 		return err
 	}

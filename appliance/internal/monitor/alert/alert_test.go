@@ -17,7 +17,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdmail/holdmail/appliance/internal/monitor/problemkind"
-	"github.com/holdmail/holdmail/appliance/status"
 )
 
 const day = 24 * time.Hour
@@ -111,7 +110,7 @@ func (w *world) expect(d time.Duration, want ...string) {
 }
 
 func problem(kind problemkind.Kind, subject, text, remedy string) Problem {
-	return Problem{Key: kind.KeyAbout(subject), Problem: status.Problem{Kind: string(kind), Subject: subject, Text: text, Remedy: remedy}}
+	return Problem{Key: kind.KeyAbout(subject), Kind: string(kind), Subject: subject, Text: text, Remedy: remedy}
 }
 
 func full() Problem { return problem(problemkind.DiskFull, "", "the disk is full", "delete files") }

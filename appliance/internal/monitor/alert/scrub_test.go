@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/internal/monitor/push"
-	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 func TestTextsLoseTheirSecretsAndNothingElse(t *testing.T) {
@@ -39,7 +38,7 @@ func TestTextsLoseTheirSecretsAndNothingElse(t *testing.T) {
 
 func TestPostsThatMustPassTorNameNoAddress(t *testing.T) {
 	const harmless = "at 12:30:05, version 1.2.3 of relay.db at http://127.0.0.1:4236, [::1]:9050 and https://gk.example"
-	onlyTor := push.Rule{Rule: outgoing.Rule{OnlyTor: true}}
+	onlyTor := push.Rule{OnlyTor: true}
 	for text, want := range map[string]string{
 		"http://192.168.1.5:4236/didcomm fails: dial tcp 11.0.0.5:4236.": "http://...:4236/didcomm fails: dial tcp ...:4236.",
 		"http://[2a00:1:2::5]:4236 and fd00::5 fail":                     "http://[...]:4236 and ... fail",

@@ -50,7 +50,7 @@ func (c Client) Again(ctx context.Context, s Selection, to string) (numbers []ui
 
 // Drop is Log.Drop.
 func (c Client) Drop(ctx context.Context, ids []string) (numbers []uint64, err error) {
-	return c.change(ctx, dropPath, question{Selection: Selection{IDs: ids}})
+	return c.change(ctx, dropPath, question{IDs: ids})
 }
 
 func (c Client) change(ctx context.Context, path string, q question) (numbers []uint64, err error) {

@@ -313,5 +313,5 @@ func (r *replay) best(key event) (best delivery, found bool) {
 	if i := slices.IndexFunc(deliveries, func(d delivery) bool { return d.accepted }); i >= 0 {
 		return deliveries[i], found
 	}
-	return delivery{place: place{number: o.known}}, found
+	return delivery{number: o.known}, found
 }

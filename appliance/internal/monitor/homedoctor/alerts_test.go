@@ -42,7 +42,7 @@ func alertsOfHome(t testing.TB) (*homeAlerts, *PullStatus, *httptest.Server) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &PullStatus{Status: pull.Status{Updated: time.Now()}, Started: time.Now()}
+	s := &PullStatus{Updated: time.Now(), Started: time.Now()}
 	return &homeAlerts{ids: hookIDs{}, slept: func() bool { return false }, hasNetwork: hasNetwork, h: Computer{
 		Key: k, Relay: relay, Target: "exec:" + program,
 		Hooks: func() ([]pull.Hook, error) { return []pull.Hook{{ID: "s3cret", Name: "s3cret"}}, nil },

@@ -67,7 +67,7 @@ func newHome(t testing.TB) *home {
 	return &home{
 		key: k, setup: k.Setup(), keyID: k.Setup().KeyID(), status: http.StatusOK, depth: 79, bytes: 799,
 		hooks: []pull.Hook{{}}, files: files,
-		pull: &homedoctor.PullStatus{Status: pull.Status{Updated: now, LedgerBytes: 79, LedgerMax: 100}, Settings: files.Settings, Started: now.Add(time.Second)},
+		pull: &homedoctor.PullStatus{Updated: now, LedgerBytes: 79, LedgerMax: 100, Settings: files.Settings, Started: now.Add(time.Second)},
 	}
 }
 

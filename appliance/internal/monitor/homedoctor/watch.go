@@ -12,7 +12,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/problemkind"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/push"
-	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/status"
 )
 
@@ -54,7 +53,7 @@ func (w Watch) Run(ctx context.Context) {
 func (w Watch) Once(ctx context.Context) error { return w.watcher().Once(ctx, time.Now()) }
 
 func (w Watch) watcher() *alert.Watcher {
-	way := push.Rule{Rule: outgoing.Rule{TorProxy: w.TorProxy, FindTor: w.FindTor, OnlyTor: w.OnlyTor}, Proxy: w.Proxy}
+	way := push.Rule{TorProxy: w.TorProxy, FindTor: w.FindTor, OnlyTor: w.OnlyTor, Proxy: w.Proxy}
 	return alert.New(alert.Options{
 		AlertURL: w.AlertURL, HeartbeatURL: w.HeartbeatURL, Way: way,
 		StateFile: w.StateFile, Name: w.Name, OtherKinds: true, Check: w.check, Log: w.Log, Posted: w.Posted,

@@ -64,7 +64,7 @@ func startServer(t *testing.T) (address string) {
 
 func TestTheProxyLooksUpTheNamesOfCallsThroughTor(t *testing.T) {
 	for host, onlyTor := range map[string]bool{"push.invalid": true, "push.onion": false} {
-		r, address := Rule{Rule: outgoing.Rule{OnlyTor: onlyTor}}, "http://"+host+"/topic"
+		r, address := Rule{OnlyTor: onlyTor}, "http://"+host+"/topic"
 		var log strings.Builder
 		forbidden := r.Client("alerts", slog.New(slog.NewTextHandler(&log, nil)))
 		for range 2 {
@@ -87,7 +87,7 @@ func TestTheProxyLooksUpTheNamesOfCallsThroughTor(t *testing.T) {
 }
 
 func TestOnlyTheOperatorMayChooseTheLocalNetwork(t *testing.T) {
-	near, r := startServer(t), Rule{Rule: outgoing.Rule{OnlyTor: true}}
+	near, r := startServer(t), Rule{OnlyTor: true}
 	if err := call(newClient(r), near); err != nil {
 		t.Errorf("the operator's call without Tor: %v", err)
 	}
@@ -120,7 +120,7 @@ func TestAProxyCarriesOnlyCallsThatLeaveTheLocalNetwork(t *testing.T) {
 func TestASocksProxyGetsOnlyItsOwnLogin(t *testing.T) {
 	through := http.ProxyURL(&url.URL{Scheme: "socks5", Host: "proxy.invalid", User: url.UserPassword("ann", "secret")})
 	for proxy, want := range map[string]string{"proxy.invalid:1080": "ann:secret", "127.0.0.1:9050": "holdmail:alerts"} {
-		if got := (Rule{Rule: outgoing.Rule{TorProxy: proxy}, Proxy: through}).socksLogin(httptest.NewRequest(http.MethodGet, "https://push.invalid/topic", nil), "alerts").String(); got != want {
+		if got := (Rule{TorProxy: proxy, Proxy: through}).socksLogin(httptest.NewRequest(http.MethodGet, "https://push.invalid/topic", nil), "alerts").String(); got != want {
 			t.Errorf("the login for %s is %q, want %q", proxy, got, want)
 		}
 	}

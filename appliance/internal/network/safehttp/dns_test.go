@@ -70,7 +70,7 @@ func (n *names) answer(m dnsmessage.Message) *dnsmessage.Message {
 	n.mu.Lock()
 	n.asked = append(n.asked, name)
 	n.mu.Unlock()
-	a := &dnsmessage.Message{Header: dnsmessage.Header{ID: m.ID, Response: true, Authoritative: true}, Questions: m.Questions}
+	a := &dnsmessage.Message{ID: m.ID, Response: true, Authoritative: true, Questions: m.Questions}
 	addresses, ok := n.known[name]
 	if !ok {
 		a.RCode = dnsmessage.RCodeNameError

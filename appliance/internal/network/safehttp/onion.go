@@ -30,7 +30,7 @@ func (c *Courier) dialOnion(ctx context.Context, to Endpoint) (net.Conn, error) 
 func (c *Courier) dialTor(ctx context.Context, to Endpoint) (net.Conn, error) {
 	// Tor uses separate circuits for different credentials (IsolateSOCKSAuth, on by
 	// default).
-	d := outgoing.Dialer{Rule: outgoing.Rule{TorProxy: c.options.Proxy, Always: true}, Login: url.UserPassword("holdmail", c.circuit(to.Host))}
+	d := outgoing.Dialer{TorProxy: c.options.Proxy, Always: true, Login: url.UserPassword("holdmail", c.circuit(to.Host))}
 	conn, err := d.DialContext(ctx, "tcp", to.address())
 	if err != nil {
 		return nil, proxyFailure(err)

@@ -58,7 +58,7 @@ func (c *Courier) dialPrivate(ctx context.Context, to Endpoint) (net.Conn, error
 }
 
 func (c *Courier) privateDialer() outgoing.Dialer {
-	return outgoing.Dialer{Rule: outgoing.Rule{OnlyTor: c.options.OnlyTor}, Allow: func(_ context.Context, at netip.AddrPort) error {
+	return outgoing.Dialer{OnlyTor: c.options.OnlyTor, Allow: func(_ context.Context, at netip.AddrPort) error {
 		if !c.options.allow(at.Addr()) {
 			return ErrForbidden
 		}

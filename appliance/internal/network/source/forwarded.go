@@ -3,6 +3,7 @@ package source
 import (
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/ipaddr"
@@ -53,8 +54,8 @@ type forwardingHeader struct {
 // behind malformed or very long entries.
 func (h forwardingHeader) client(proxies []netip.Prefix) netip.Addr {
 	hops := 0
-	for i := len(h.lines) - 1; i >= 0; i-- {
-		for rest, more := h.lines[i], true; more; {
+	for _, line := range slices.Backward(h.lines) {
+		for rest, more := line, true; more; {
 			var entry string
 			rest, entry, more = cutLast(rest, ',')
 			if strings.Trim(entry, " \t") == "" {

@@ -89,19 +89,19 @@ func Merge(text string, s Service) (string, error) {
 // the whole text.
 func splitAtBlock(text string) (before, after string, err error) {
 	var from, to, offset int
-	marks := "" // a b for each line that begins a block, and an e for each that ends one
+	var marks strings.Builder // a b for each line that begins a block, and an e for each that ends one
 	for line := range strings.Lines(text) {
 		switch strings.TrimSpace(line) {
 		case begin:
 			from = offset
-			marks += "b"
+			marks.WriteString("b")
 		case end:
 			to = offset + len(line)
-			marks += "e"
+			marks.WriteString("e")
 		}
 		offset += len(line)
 	}
-	switch marks {
+	switch marks.String() {
 	case "":
 		return text, "", nil
 	case "be":

@@ -22,7 +22,7 @@ func TestFlagsOfTheServiceAreSettingsOfItsBackup(t *testing.T) {
 	if err := os.WriteFile(other, []byte("ARCHON_DIDCOMM_PORT=1\nHOLDMAIL_LOG_LEVEL=warn\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r := wholeRelay{Relay: recovery.Relay{SettingsFile: "/etc/holdmail/holdmail.env", Settings: "HOLDMAIL_MAILBOXES=open\n"}}
+	r := wholeRelay{SettingsFile: "/etc/holdmail/holdmail.env", Settings: "HOLDMAIL_MAILBOXES=open\n"}
 	shown := "{ path=/usr/bin/holdmail ; argv[]=/usr/bin/holdmail serve --mailboxes /etc/my family --port=${PORT} --env-file " + other + " ; ignore_errors=no ; pid=0 }"
 	if err := r.addCommand(shown, installed.Variables{"PORT": "4300", relayfile.SettingsVariable: r.SettingsFile}); err != nil {
 		t.Fatal(err)
@@ -34,7 +34,7 @@ func TestFlagsOfTheServiceAreSettingsOfItsBackup(t *testing.T) {
 }
 
 func TestTheRelayOfTheMachineNamesNoFileForRootToRead(t *testing.T) {
-	r := wholeRelay{Relay: recovery.Relay{System: true}, managed: true}
+	r := wholeRelay{System: true, managed: true}
 	r.addInForce([]control.Setting{
 		{Name: "HOLDMAIL_ACME_CA", Value: "/root/secret", From: config.FromFlag},
 		{Name: "HOLDMAIL_TLS_KEY", Value: "secret", From: config.FromFlag},
@@ -53,7 +53,7 @@ func TestOverridingUnknownVariablesGrowsLikeTheirNumber(t *testing.T) {
 			name := fmt.Sprint("OTHER_", i)
 			first[name], second[name] = "1", "2"
 		}
-		r := wholeRelay{Relay: recovery.Relay{Settings: recovery.AddVariables("", first)}}
+		r := wholeRelay{Settings: recovery.AddVariables("", first)}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		r.set(second)

@@ -88,14 +88,14 @@ func (r Restore) choose(ctx context.Context, newest []backups.Numbered) (backups
 	if len(newest) == 1 {
 		return newest[0], nil
 	}
-	list := ""
+	var list strings.Builder
 	for i, b := range newest {
-		list += fmt.Sprintf("\n  %d. %s", i+1, terminal.Text(b.Path))
+		fmt.Fprintf(&list, "\n  %d. %s", i+1, terminal.Text(b.Path))
 		if file, err := os.Stat(b.Path); err == nil {
-			list += fmt.Sprintf("  %s, %d bytes", file.ModTime().Format(time.DateTime), file.Size())
+			fmt.Fprintf(&list, "  %s, %d bytes", file.ModTime().Format(time.DateTime), file.Size())
 		}
 	}
-	several := fmt.Sprintf("%s has backups of %d installations. The newest backup of each, most recent first:%s", r.File, len(newest), list)
+	several := fmt.Sprintf("%s has backups of %d installations. The newest backup of each, most recent first:%s", r.File, len(newest), list.String())
 	i, err := askWhich(ctx, several, len(newest))
 	return newest[i], err
 }
@@ -156,11 +156,11 @@ func (r Restore) confirmNewest(ctx context.Context, series []backups.Numbered, k
 		return 0, nil
 	}
 	choices = choices[:min(len(choices), maxChoices)]
-	list := ""
+	var list strings.Builder
 	for i, c := range choices {
-		list += fmt.Sprintf("\n  %d. %s  %s", i+1, terminal.Text(c.path), c.text)
+		fmt.Fprintf(&list, "\n  %d. %s  %s", i+1, terminal.Text(c.path), c.text)
 	}
-	n, err := askWhich(ctx, c.doubt(r.File)+list, len(choices))
+	n, err := askWhich(ctx, c.doubt(r.File)+list.String(), len(choices))
 	return slices.IndexFunc(series, func(b backups.Numbered) bool { return b.Path == choices[n].path }), err
 }
 

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
-	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/storagetest"
@@ -32,7 +31,7 @@ func TestOnlyARestoreThatIsNoDryRunReplacesTheMail(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, dryRun := range []bool{true, false} {
-		err := Restore{File: backup, DryRun: dryRun, ServiceSettings: relaycli.ServiceSettings{EnvFile: settings}}.Run(t.Context())
+		err := Restore{File: backup, DryRun: dryRun, EnvFile: settings}.Run(t.Context())
 		after, errStat := os.Stat(database)
 		if err := errors.Join(err, errStat); err != nil {
 			t.Fatal(err)

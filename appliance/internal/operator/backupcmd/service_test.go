@@ -31,7 +31,7 @@ func fakeService(t *testing.T, systemctl string) wholeRelay {
 	for _, file := range []string{service.File, service.Service().File(), installed.Path("/run/systemd/system/any.service")} {
 		put(t, file, "")
 	}
-	return wholeRelay{Relay: recovery.Relay{System: true, SettingsFile: service.File}, service: service, managed: true}
+	return wholeRelay{System: true, SettingsFile: service.File, service: service, managed: true}
 }
 
 func fakeProgram(t testing.TB, name, script string) {
@@ -197,8 +197,8 @@ func TestOnlyAUsersBackupDoesWithoutSystemd(t *testing.T) {
 }
 
 func TestARestoreLeavesTheSameOnionKeyInItsPlace(t *testing.T) {
-	s := restoration{relay: fakeService(t, "")}
-	s.Onion = wholebackup.Files{"hostname": []byte(onionName), "hs_ed25519_secret_key": []byte("key")}
+	s := restoration{relay: fakeService(t, ""),
+		Onion: wholebackup.Files{"hostname": []byte(onionName), "hs_ed25519_secret_key": []byte("key")}}
 	must(t, s.writeOnion(t.Context()))
 	must(t, s.writeOnion(t.Context()))
 	if all, _ := filepath.Glob(installed.OnionFolder() + "*"); len(all) != 1 || !recovery.HasOnion(all[0], s.Onion) {
@@ -212,7 +212,7 @@ func TestARestoreFailsUnlessTheRelayTakesMail(t *testing.T) {
 	c, _, err := config.Load(config.Flags{}, []string{"HOME=" + t.TempDir(), fmt.Sprint("ARCHON_DIDCOMM_PORT=", server.Listener.Addr().(*net.TCPAddr).Port)})
 	must(t, err)
 	for systemctl, want := range map[string]string{"test $1 != restart": "does not start", "": "its selftest fails"} {
-		s := restoration{Plan: recovery.Plan{Config: c}, relay: fakeService(t, systemctl)}
+		s := restoration{Config: c, relay: fakeService(t, systemctl)}
 		wallettest.WantError(t, s.start(t.Context()), want)
 	}
 }

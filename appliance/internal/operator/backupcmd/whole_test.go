@@ -172,8 +172,8 @@ func TestAWholeBackupThatGivesNoWorkingRelayIsRefused(t *testing.T) {
 func TestAMigrationThatLeavesDamagedMailBehindFails(t *testing.T) {
 	r := newStoppedRelay(t)
 	r.damage("the older mail")
-	m := Migrate{From: r.folder, To: t.TempDir()}
-	m.ServiceSettings = r.settings
+	m := Migrate{From: r.folder, To: t.TempDir(),
+		ServiceSettings: r.settings}
 	wallettest.WantError(t, m.Run(t.Context()), "1 envelopes were not copied")
 }
 
@@ -211,7 +211,7 @@ func TestANightlyBackupNeedsItsKeyAndItsDisk(t *testing.T) {
 		}
 	}
 	must(t, recovery.Nightly{}.Save())
-	_, err = Backup{}.gather(wholeRelay{Relay: recovery.Relay{System: true}}, "")
+	_, err = Backup{}.gather(wholeRelay{System: true}, "")
 	wallettest.WantError(t, err, "no public key") // the backup would otherwise be unencrypted
 }
 
@@ -348,8 +348,8 @@ func TestAMigrationThatLeavesADamagedPolicyBehindFails(t *testing.T) {
 	err := s.Mailbox().SetPolicy(t.Context(), storage.PolicyScope{Recipient: "ann"}, storage.PolicyRecord{Revision: 1, Document: []byte("ann's policy")}, storage.Source{})
 	must(t, errors.Join(err, s.Close()))
 	r.damage("ann's policy")
-	m := Migrate{From: r.folder, To: t.TempDir()}
-	m.ServiceSettings = r.settings
+	m := Migrate{From: r.folder, To: t.TempDir(),
+		ServiceSettings: r.settings}
 	wallettest.WantError(t, m.Run(t.Context()), "must set it again")
 }
 

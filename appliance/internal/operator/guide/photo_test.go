@@ -20,7 +20,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/internal/tests/proxytest"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/readcmd"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/receiving"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sendcmd"
 )
 
@@ -39,9 +38,9 @@ func TestPhotosArriveFromAPublicAddress(t *testing.T) {
 
 			photo := make([]byte, 10*mib)
 			rand.Read(photo)
-			send := sendcmd.Send{To: string(s.identity.id), Text: new("Look")}
-			send.Attach = []string{filepath.Join(folder, "photo.jpg")}
-			send.Identity = filepath.Join(folder, "identity.json")
+			send := sendcmd.Send{To: string(s.identity.id), Text: new("Look"),
+				Attach:   []string{filepath.Join(folder, "photo.jpg")},
+				Identity: filepath.Join(folder, "identity.json")}
 			for n := range tt.photos {
 				photo[0] = byte(n) // read saves equal files once
 				must(t, os.WriteFile(send.Attach[0], photo, 0o600))
@@ -51,7 +50,7 @@ func TestPhotosArriveFromAPublicAddress(t *testing.T) {
 				t.Errorf("photo %d is accepted, want that the share of one network is full", tt.photos+1)
 			}
 
-			read := readcmd.Read{FetchFlags: receiving.FetchFlags{MaxAnswer: 64 * mib}, Attachments: filepath.Join(folder, "saved")}
+			read := readcmd.Read{MaxAnswer: 64 * mib, Attachments: filepath.Join(folder, "saved")}
 			read.Identity = send.Identity
 			must(t, read.Run(t.Context()))
 			saved, err := filepath.Glob(filepath.Join(read.Attachments, "*.jpg"))

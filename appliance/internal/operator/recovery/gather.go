@@ -39,9 +39,9 @@ type gatherer struct {
 // Gather reads the files of the relay, with or without its secrets. The manifest lists what is missing. After an error the
 // content is still worth saving, but lacks a file that the relay needs.
 func (r Relay) Gather(secrets bool) (Content, error) {
-	g := gatherer{relay: r, secrets: secrets}
-	g.Files = wholebackup.Files{}
-	g.Manifest = wholebackup.Manifest{DataFolder: r.Config.DataFolder, DataDisk: paths.MountPoint(r.Config.DataFolder), Paths: map[string]string{}}
+	g := gatherer{relay: r, secrets: secrets,
+		Files:    wholebackup.Files{},
+		Manifest: wholebackup.Manifest{DataFolder: r.Config.DataFolder, DataDisk: paths.MountPoint(r.Config.DataFolder), Paths: map[string]string{}}}
 	g.settings()
 	g.namedFiles()
 	g.data()

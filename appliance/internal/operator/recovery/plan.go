@@ -62,8 +62,8 @@ func (r Relay) plan(backup Content, chooseFolder func(*planner)) (Plan, error) {
 	if _, err := envfile.Parse(settingsEntry, text); err != nil {
 		return Plan{}, fmt.Errorf("the backup cannot be used: %w", err)
 	}
-	p := planner{relay: r, backup: backup, old: installed.FileVariables(string(text)), present: installed.FileVariables(r.Settings)}
-	p.Private = backup.Manifest.PrivateSettings
+	p := planner{relay: r, backup: backup, old: installed.FileVariables(string(text)), present: installed.FileVariables(r.Settings),
+		Private: backup.Manifest.PrivateSettings}
 	p.Data, p.ForReading = wholebackup.Files{}, wholebackup.Files{}
 	for _, m := range backup.Manifest.Missing {
 		p.note("%s (%s)", m.What, m.Why)
@@ -124,9 +124,9 @@ func (p *planner) load() (err error) {
 // PlanTakeover reads the settings of a user's relay and the files that they name, and plans them for a system service
 // without settings, in its default data folder. The plan leaves out the other files of the data folder.
 func (r Relay) PlanTakeover() (Plan, error) {
-	g := gatherer{relay: r, secrets: true}
-	g.Files = wholebackup.Files{}
-	g.Manifest = wholebackup.Manifest{DataFolder: r.Config.DataFolder, Paths: map[string]string{}}
+	g := gatherer{relay: r, secrets: true,
+		Files:    wholebackup.Files{},
+		Manifest: wholebackup.Manifest{DataFolder: r.Config.DataFolder, Paths: map[string]string{}}}
 	g.settings()
 	for _, f := range namedFiles() {
 		if path := r.path(f); path != "" {

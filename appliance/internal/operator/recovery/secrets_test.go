@@ -162,7 +162,7 @@ func TestSetupCodesEndUpInPrivateSettings(t *testing.T) {
 func TestAKeyThatAnotherProgramRenewsStaysInUse(t *testing.T) {
 	const setting = "HOLDMAIL_TLS_KEY"
 	path := writeFile(t, t.TempDir(), "key.pem", "renewed")
-	p := planner{relay: withKey(path), Plan: Plan{Data: wholebackup.Files{}}, backup: Content{
+	p := planner{relay: withKey(path), Data: wholebackup.Files{}, backup: Content{
 		Manifest: wholebackup.Manifest{Paths: map[string]string{setting: path}}, Files: wholebackup.Files{"files/tls-key.pem": []byte("older")},
 	}}
 	p.namedFiles()

@@ -87,19 +87,19 @@ func limitsIn(text string) (lines string) {
 // unit builds a drop-in with the limits from the backup's drop-ins. It copies none of their text, because a unit can run
 // programs as root.
 func (p *planner) unit() {
-	all := ""
+	var all strings.Builder
 	for _, entry := range slices.Sorted(maps.Keys(p.backup.Files)) {
 		name, ok := strings.CutPrefix(entry, dropInEntries)
 		if !ok || !plainName().MatchString(name) {
 			continue
 		}
 		text := p.backup.Files[entry]
-		all += limitsIn(string(text))
+		all.WriteString(limitsIn(string(text)))
 		if !allMadeAnew(string(text)) && !p.hasDropIn(name, text) {
 			p.note("the drop-in %s, because it could run programs: read %s, and add what you need with systemctl edit holdmail", name, p.forReading(name, text))
 		}
 	}
-	if lines := limitsIn(all); lines != "" {
+	if lines := limitsIn(all.String()); lines != "" {
 		p.DropIn = "# By holdmail restore\n[Service]\n" + lines
 	}
 }

@@ -35,7 +35,7 @@ func TestConfigCheckNamesTheMailThatARestartWouldLeave(t *testing.T) {
 	if got := check("new").Problems; got != nil {
 		t.Errorf("without mail, the problems are %q", got)
 	}
-	store, err := bolt.Open(filepath.Join(old.DataFolder, config.DatabaseName), bolt.Options{Options: storage.Options{Caps: old.Caps, MessageTTL: old.MessageTTL, Clock: clock.System{}}})
+	store, err := bolt.Open(filepath.Join(old.DataFolder, config.DatabaseName), bolt.Options{Caps: old.Caps, MessageTTL: old.MessageTTL, Clock: clock.System{}})
 	must(err)
 	_, err = store.Mailbox().Add(t.Context(), storage.Envelope{Recipients: []string{"ann"}, Body: []byte("mail")})
 	must(err)

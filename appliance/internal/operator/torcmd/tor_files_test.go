@@ -11,7 +11,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/operator/localtor"
-	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
 )
 
 const (
@@ -115,7 +114,7 @@ func TestAFailedSetupLeavesTheTorrcAsItWas(t *testing.T) {
 }
 
 func setupOf(s *Site) Setup {
-	return Setup{Torrc: s.tor.Torrc, Wait: 1, Socks: "127.0.0.1:1", ServiceSettings: relaycli.ServiceSettings{EnvFile: installed.Path("/relay.env")}}
+	return Setup{Torrc: s.tor.Torrc, Wait: 1, Socks: "127.0.0.1:1", EnvFile: installed.Path("/relay.env")}
 }
 
 func TestAKeyThatTorCreatesDoesNotReplaceTheRelaysName(t *testing.T) {

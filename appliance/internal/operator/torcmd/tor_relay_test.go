@@ -8,7 +8,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed/installedtest"
-	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
 )
 
 func TestMain(m *testing.M) { installedtest.Main(m) }
@@ -28,7 +27,7 @@ func TestAnUnusualFileBelongsToTheServiceOnlyIfItsUnitNamesIt(t *testing.T) {
 		}
 	}
 	for _, file := range []string{"/srv/service.env", "/srv/other.env"} {
-		s := Setup{Torrc: SystemTorrc, ServiceSettings: relaycli.ServiceSettings{EnvFile: installed.Path(file)}}
+		s := Setup{Torrc: SystemTorrc, EnvFile: installed.Path(file)}
 		relay := s.relay(t.Context())
 		if want := strings.Contains(file, "service"); relay.HasService() != want || relay.File != s.EnvFile {
 			t.Errorf("%s: the relay has the file %s, and HasService is %t; want %t", file, relay.File, !want, want)

@@ -281,7 +281,7 @@ func TestAReportAfterAFailoverReadsAllNotes(t *testing.T) {
 	p := newPlan(forwardTo("friend.example"), 0, asListed, isHere, anywhere)
 	p.advance()
 	j, peers := job{Mailbox: ann, Plan: p}, &failingOver{}
-	notes := &oneNote{NotedEnvelope: storage.NotedEnvelope{ID: "1", Note: j.deadLetter("refused")}, expires: time.Hour}
+	notes := &oneNote{ID: "1", Note: j.deadLetter("refused"), expires: time.Hour}
 	s := New(Options{Store: notes, Peers: peers})
 	wantFigures(t, s, 0, 1)
 	notes.Note = j.encode()
@@ -311,7 +311,7 @@ func TestASecondNoteIsCountedAfterTheFirstIsReadAgain(t *testing.T) {
 	p := newPlan(forwardTo("friend.example"), 0, asListed, isHere, anywhere)
 	p.advance()
 	j := job{Mailbox: ann, Plan: p}
-	first := &oneNote{NotedEnvelope: storage.NotedEnvelope{ID: "1", Note: j.encode()}, expires: time.Hour}
+	first := &oneNote{ID: "1", Note: j.encode(), expires: time.Hour}
 	s := New(Options{Store: twoNotes{first, j.deadLetter("refused")}})
 	wantFigures(t, s, 1, 1)
 	s.indexes()[0].markChanged("1")

@@ -191,7 +191,7 @@ func TestACopyThatALaterStepDeliversHasNotFailed(t *testing.T) {
 
 func TestManyTargetsOfAStrandedMessageTakeTurns(t *testing.T) {
 	var hosts, names []string
-	for _, name := range strings.Split("abcdefgh", "") {
+	for name := range strings.SplitSeq("abcdefgh", "") {
 		names, hosts = append(names, name), append(hosts, name+".example")
 	}
 	inOutage(t, "eight", forwardTo(hosts...), func(o *outage) {
@@ -336,7 +336,7 @@ func (c cramped) Settle(ctx context.Context, id string, s storage.Settlement) ([
 func inOutage(t *testing.T, name string, plan policy.Action, story func(*outage)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			o := &outage{simulated: simulated{world: newWorld(t)}, answers: map[string]int{}, taken: map[string][]string{}}
+			o := &outage{world: newWorld(t), answers: map[string]int{}, taken: map[string][]string{}}
 			o.clock = clock.NewFake(time.Now())
 			o.wrapStore = func(s Store) Store { return cramped{s.(*bolt.Mailbox), o} }
 			o.wrapSend = func(s Sender) Sender {

@@ -16,12 +16,10 @@ const challengeTTL = 5 * time.Minute
 // Options returns what the settings say to an engine.
 func Options(c config.Config, log *slog.Logger) bolt.Options {
 	return bolt.Options{
-		Options: storage.Options{
-			Caps: c.Caps, Shares: shares(c), MessageTTL: c.MessageTTL, ChallengeTTL: challengeTTL,
-			Hooks: c.Webhook.Caps, HookTTL: c.Webhook.TTL, Computers: computersOf(c),
-			Policies: policyCaps(),
-			Clock:    clock.System{},
-		},
+		Caps: c.Caps, Shares: shares(c), MessageTTL: c.MessageTTL, ChallengeTTL: challengeTTL,
+		Hooks: c.Webhook.Caps, HookTTL: c.Webhook.TTL, Computers: computersOf(c),
+		Policies:    policyCaps(),
+		Clock:       clock.System{},
 		DiskFloor:   c.DiskFloor,
 		Log:         log,
 		CheckPolicy: checkPolicy,

@@ -58,9 +58,8 @@ func newAttack(t *testing.T) *storeAttack {
 	c.Caps = storage.Caps{RecipientBytes: 16 << 10, TotalBytes: 256 << 10, RecipientMessages: 10, TotalMessages: 500, Challenges: 1}
 	c.UploadLimit, c.MaxRecipients = 1000, 1
 	a := &storeAttack{T: t, clock: clock.NewFake(time.Now())}
-	s, err := bolt.OpenMemory(bolt.Options{Options: storage.Options{
-		Caps: c.Caps, Shares: shares(c), MessageTTL: c.MessageTTL, ChallengeTTL: time.Minute, Clock: a.clock,
-	}})
+	s, err := bolt.OpenMemory(bolt.Options{
+		Caps: c.Caps, Shares: shares(c), MessageTTL: c.MessageTTL, ChallengeTTL: time.Minute, Clock: a.clock})
 	if err != nil {
 		t.Fatal(err)
 	}

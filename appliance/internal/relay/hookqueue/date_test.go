@@ -26,10 +26,9 @@ func TestAClockThatIsFarBehindTheLastPollDatesNoDelivery(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			wrong := clock.NewFake(tt.relay)
 			wrong.SetSynced(false)
-			store, err := bolt.OpenMemory(bolt.Options{Options: storage.Options{
+			store, err := bolt.OpenMemory(bolt.Options{
 				HookTTL: time.Hour, Clock: wrong,
-				Hooks: storage.HookCaps{Deliveries: 1, Bytes: 1 << 20, HookDeliveries: 1, HookBytes: 1 << 20},
-			}})
+				Hooks: storage.HookCaps{Deliveries: 1, Bytes: 1 << 20, HookDeliveries: 1, HookBytes: 1 << 20}})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -20,10 +20,9 @@ import (
 // newRelay returns the queue of a relay on a Redis server. Without messages, it neither sends nor receives any.
 func newRelay(t *testing.T, server *redistest.Server, messages bool) testQueue {
 	t.Helper()
-	store, err := redis.Open(redis.Options{URL: server.URL, CopyBytes: 1 << 20, Options: storage.Options{
+	store, err := redis.Open(redis.Options{URL: server.URL, CopyBytes: 1 << 20,
 		HookTTL: time.Hour, Clock: clock.System{},
-		Hooks: storage.HookCaps{Deliveries: 100, Bytes: 100 << 20, HookDeliveries: 100, HookBytes: 100 << 20},
-	}})
+		Hooks: storage.HookCaps{Deliveries: 100, Bytes: 100 << 20, HookDeliveries: 100, HookBytes: 100 << 20}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -213,7 +212,7 @@ func TestLeaseExpiresAtAllRelays(t *testing.T) {
 	server.Start(t)
 	a := newRelay(t, server, false)
 	a.deliver("hello")
-	store, err := redis.Open(redis.Options{URL: server.URL, CopyBytes: 1, Options: storage.Options{Clock: clock.System{}}})
+	store, err := redis.Open(redis.Options{URL: server.URL, CopyBytes: 1, Clock: clock.System{}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,11 +29,10 @@ type fixture struct {
 }
 
 func newFixture(t *testing.T, waiters int) fixture {
-	engine, err := bolt.OpenMemory(bolt.Options{Options: storage.Options{
+	engine, err := bolt.OpenMemory(bolt.Options{
 		Caps:       storage.Caps{RecipientBytes: 1 << 20, TotalBytes: 1 << 20, RecipientMessages: 100, TotalMessages: 100, Challenges: 1},
 		MessageTTL: time.Hour,
-		Clock:      clock.NewFake(time.Now()),
-	}})
+		Clock:      clock.NewFake(time.Now())})
 	if err != nil {
 		t.Fatal(err)
 	}

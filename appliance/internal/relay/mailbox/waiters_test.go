@@ -19,11 +19,10 @@ import (
 // ends with its context, at the end of the test.
 func newRelay(t *testing.T, server *redistest.Server, run func(context.Context, *redis.Peers, *mailbox.Waiters)) fixture {
 	t.Helper()
-	store, err := redis.Open(redis.Options{URL: server.URL, CopyBytes: 1 << 20, Options: storage.Options{
+	store, err := redis.Open(redis.Options{URL: server.URL, CopyBytes: 1 << 20,
 		Caps:       storage.Caps{RecipientBytes: 1 << 20, TotalBytes: 1 << 20, RecipientMessages: 1000, TotalMessages: 1000, Challenges: 1},
 		MessageTTL: time.Hour,
-		Clock:      clock.System{},
-	}})
+		Clock:      clock.System{}})
 	if err != nil {
 		t.Fatal(err)
 	}

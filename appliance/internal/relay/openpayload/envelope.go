@@ -34,7 +34,7 @@ func (h Heading) Chunked() bool { return h.Group != "" }
 // from in, or is a *Refusal.
 func ReadEnvelope(in io.Reader, addressed func(to string)) (Envelope, error) {
 	r := envelopeReader{
-		scanner:   scanner{in: in, buffer: make([]byte, ReadMemory/2)},
+		in: in, buffer: make([]byte, ReadMemory/2),
 		members:   map[string]string{},
 		addressed: addressed,
 	}

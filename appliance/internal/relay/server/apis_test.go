@@ -233,7 +233,7 @@ func TestBothDIDsMeanThisRelayAndTorSeesOne(t *testing.T) {
 			rules[0].Action.Steps[0].Targets[0] = policy.Target{ServiceDID: name, ServiceID: name + "#archive", Weight: 1}
 			id := string(owner.DID())
 			p := &policy.Policy{Scope: policy.Scope{Type: policy.DIDScope, DID: id}, Operator: id, Rules: rules}
-			if err := setter.SetPolicy(t.Context(), owner, "", client.PolicyRecord{Record: policy.Record{Policy: p}, Revision: 1}); err != nil {
+			if err := setter.SetPolicy(t.Context(), owner, "", client.PolicyRecord{Policy: p, Revision: 1}); err != nil {
 				t.Fatal(err)
 			}
 			for reader, want := range map[*client.Client]string{atOwn: name, throughTor: string(onionDID)} {

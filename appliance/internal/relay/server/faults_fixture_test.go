@@ -253,7 +253,7 @@ func (r *watchedRelay) copyTo(url string, owner *identity.Identity) {
 			"targets":[{"service_did":%[2]q,"service_id":"#cache","priority":1,"weight":1},%[3]s],
 			"placement":{"desired_replicas":2,"required_replicas":1,"selection":"Priority"}}]}}]}`, owner.DID(), policy.Here, marshal(r.t, there)))
 	r.must(err)
-	r.must(r.wallet.SetPolicy(r.t.Context(), owner, "", client.PolicyRecord{Record: policy.Record{Policy: p}, Revision: 1}))
+	r.must(r.wallet.SetPolicy(r.t.Context(), owner, "", client.PolicyRecord{Policy: p, Revision: 1}))
 }
 
 // The paths at a pushServer, which are secrets.

@@ -45,7 +45,7 @@ type books struct {
 type account struct{ accepted, refused, removed int64 }
 
 func newBooks(t *testing.T, kind string) *books {
-	b := &books{webhookRelay: webhookRelay{t: t, key: newKey(t), client: http.DefaultClient}, config: testConfig(t), clock: clock.NewFake(time.Now())}
+	b := &books{t: t, key: newKey(t), client: http.DefaultClient, config: testConfig(t), clock: clock.NewFake(time.Now())}
 	c := &b.config
 	if c.Engine = kind; kind == "redis" {
 		server := redistest.New(t)

@@ -18,7 +18,7 @@ import (
 
 // wayOut returns the rule for the alerts, heartbeats and notifications of a relay.
 func wayOut(c config.Config) push.Rule {
-	return push.Rule{Rule: outgoing.Rule{TorProxy: c.TorProxy, OnlyTor: addresses.OnionIsPrivate(c)}, Proxy: http.ProxyFromEnvironment}
+	return push.Rule{TorProxy: c.TorProxy, OnlyTor: addresses.OnionIsPrivate(c), Proxy: http.ProxyFromEnvironment}
 }
 
 // wayForClients returns the rule for the calls that clients cause. A relay without a Tor proxy makes them directly, and
@@ -47,7 +47,7 @@ func wayTo(c config.Config, address string) outgoing.Rule {
 
 // leavesInPlain is like status.IsPlainOutside, and counts a domain that the hosts file puts on the local network as inside.
 func leavesInPlain(address string) bool {
-	return status.IsPlainOutside(address) && push.Rule{Rule: outgoing.Rule{OnlyTor: true}}.TakesTor(address)
+	return status.IsPlainOutside(address) && push.Rule{OnlyTor: true}.TakesTor(address)
 }
 
 // TorOf returns what the settings of a relay and its certificate files say about its use of Tor. It makes no call, so

@@ -142,15 +142,14 @@ func (r *relay) health() error {
 // file of a relay that is not running.
 func (r *relay) fillOffline(b testing.TB, n, size, mailboxes int) {
 	b.Helper()
-	store, err := bolt.Open(filepath.Join(r.Dir, "holdmail.db"), bolt.Options{Options: storage.Options{
+	store, err := bolt.Open(filepath.Join(r.Dir, "holdmail.db"), bolt.Options{
 		Caps: storage.Caps{
 			RecipientBytes: int64(n * size), TotalBytes: int64(n * size),
 			RecipientMessages: int64(n), TotalMessages: int64(n), Challenges: 1,
 		},
 		MessageTTL:   7 * 24 * time.Hour,
 		ChallengeTTL: 5 * time.Minute,
-		Clock:        clock.System{},
-	}})
+		Clock:        clock.System{}})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -72,7 +72,7 @@ func (s *nameServer) answer(query dnsmessage.Message) *dnsmessage.Message {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	name := query.Questions[0].Name
-	m := &dnsmessage.Message{Header: dnsmessage.Header{ID: query.ID, Response: true, Authoritative: true}, Questions: query.Questions}
+	m := &dnsmessage.Message{ID: query.ID, Response: true, Authoritative: true, Questions: query.Questions}
 	head := dnsmessage.ResourceHeader{Name: name, Class: dnsmessage.ClassINET}
 	key := strings.ToLower(name.String()) // Tor's exits mix the case
 	for _, body := range s.find(key, query.Questions[0].Type) {

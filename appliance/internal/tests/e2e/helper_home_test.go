@@ -29,7 +29,7 @@ type homeComputer struct {
 // "holdmail pair".
 func pairedHome(t testing.TB, flags []string, env ...string) *homeComputer {
 	t.Helper()
-	h := &homeComputer{process: process{log: &output{}}, Dir: t.TempDir(), relay: newRelay(t, env...)}
+	h := &homeComputer{log: &output{}, Dir: t.TempDir(), relay: newRelay(t, env...)}
 	h.Public = h.relay.URL
 	h.command = func() *exec.Cmd {
 		return h.holdmail(tested, "pull", "--relay", h.relay.URL, "--to", h.receiver.URL+"/{hook}")

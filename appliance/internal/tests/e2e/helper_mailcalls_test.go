@@ -3,6 +3,7 @@ package e2e
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -98,9 +99,7 @@ func (r *relay) notify(t testing.TB, w wallet, members extra) answer {
 	t.Helper()
 	challenge, audience := r.boundChallenge(t, w)
 	all := extra{"audience": audience, "signature": w.sign("holdmail pickup\n" + audience + "\n" + challenge)}
-	for name, value := range members {
-		all[name] = value
-	}
+	maps.Copy(all, members)
 	return r.post(t, "/api/v1/notify", "application/json", string(w.proofWith(challenge, all)))
 }
 

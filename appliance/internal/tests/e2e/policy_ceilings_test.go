@@ -54,7 +54,7 @@ func (u *policyUser) wantPrinted(t *testing.T, args []string, parts ...string) {
 
 func TestTheCommandsPrintWhatTheRelayLowers(t *testing.T) {
 	t.Parallel()
-	u := &policyUser{homeComputer: homeComputer{Dir: t.TempDir()}}
+	u := &policyUser{Dir: t.TempDir()}
 	u.run(t, "identity", "new")
 	ann := wallet{DID: strings.TrimSpace(u.run(t, "identity", "show"))}
 	file := u.save(t, jsonText(extra{

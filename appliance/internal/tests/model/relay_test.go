@@ -68,13 +68,12 @@ func (bubbleClock) Boot() string             { return "boot" }
 func (bubbleClock) Synced() bool             { return true }
 
 func newRelay(w *world, host string, l limits) *node {
-	store, err := bolt.OpenMemory(bolt.Options{Options: storage.Options{
+	store, err := bolt.OpenMemory(bolt.Options{
 		Caps:       storage.Caps{RecipientBytes: 1 << 20, TotalBytes: 1 << 26, RecipientMessages: l.mailbox, TotalMessages: l.all, Challenges: 1},
 		Shares:     storage.Shares{Extras: storage.Totals{Bytes: 1 << 24, Messages: l.all / 4}},
 		MessageTTL: l.ttl, ChallengeTTL: time.Minute,
 		Hooks: storage.HookCaps{Deliveries: 1, Bytes: 1, HookDeliveries: 1, HookBytes: 1}, HookTTL: time.Minute,
-		Policies: storage.PolicyCaps{Bytes: 1 << 20, SourceBytes: 1 << 20}, Clock: bubbleClock{time.Now()},
-	}})
+		Policies: storage.PolicyCaps{Bytes: 1 << 20, SourceBytes: 1 << 20}, Clock: bubbleClock{time.Now()}})
 	w.must(err)
 	r := &node{world: w, host: host, store: store, limits: l}
 	r.start()

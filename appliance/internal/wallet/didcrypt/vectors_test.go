@@ -46,7 +46,7 @@ func TestVectorsOfTheSpecification(t *testing.T) {
 	for name, envelope := range spec.Anoncrypt {
 		want(name, envelope, "", Unproved)
 	}
-	toBob := person{Party: did.Party{Agreement: []did.AgreementKey{{ID: bob[0].KeyID, Key: bob[0].Key.PublicKey()}}}}
+	toBob := person{Agreement: []did.AgreementKey{{ID: bob[0].KeyID, Key: bob[0].Key.PublicKey()}}}
 	for name, signed := range spec.Signed {
 		want(name, anonymous(t, signed, toBob), "did:example:alice", Weak)
 		changed := strings.Replace(string(signed), "eyJpZCI6IjEy", "eyJpZCI6IjEz", 1)

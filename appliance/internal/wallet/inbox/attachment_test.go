@@ -33,7 +33,7 @@ func TestAttachmentsWithSimilarNamesAreAllKept(t *testing.T) {
 }
 
 func saveFile(folder, wanted string, content []byte) (string, error) {
-	return inbox.Inline{Attachment: inbox.Attachment{Name: wanted}, Content: content}.Save(folder)
+	return inbox.Inline{Name: wanted, Content: content}.Save(folder)
 }
 
 func TestNamesakesKeepTheirExtensionAndFitEachDisk(t *testing.T) {

@@ -175,7 +175,7 @@ func (s *server) report(a *attempt, state sent.State, err error) outcome {
 		what += " to " + recipientName(a.to.Name, a.to.DID)
 	}
 	cli.Warn("%s was not sent: %v", what, err)
-	s.notices.keep(keptNotice{pageNotice: pageNotice{Text: what + " was not sent: " + result.Reason, IsWarning: true, Token: a.token}})
+	s.notices.keep(keptNotice{Text: what + " was not sent: " + result.Reason, IsWarning: true, Token: a.token})
 	return result
 }
 

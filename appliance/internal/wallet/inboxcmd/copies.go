@@ -7,7 +7,6 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 )
@@ -76,7 +75,7 @@ func (x *index) currentCopies() copies {
 	for _, e := range entries {
 		it := x.copies.byID[e.Name]
 		if it == nil {
-			it = &item{Entry: inbox.Entry{ID: e.Name, Arrived: e.Written}}
+			it = &item{ID: e.Name, Arrived: e.Written}
 		}
 		it.own = &e
 		next.byID[e.Name], next.merged = it, append(next.merged, it)

@@ -87,7 +87,7 @@ func (x *index) chosen(c choice) (items []*item, isComplete bool, err error) {
 		return nil, false, fmt.Errorf("listing your own messages: %w", err)
 	}
 	for _, e := range copies {
-		items = append(items, &item{Entry: inbox.Entry{ID: e.Name}, own: &e})
+		items = append(items, &item{ID: e.Name, own: &e})
 	}
 	return items, true, nil
 }

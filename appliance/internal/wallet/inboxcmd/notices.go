@@ -62,7 +62,7 @@ func (n *notices) keep(next keptNotice) {
 	next.cause = cmp.Or(next.cause, next.Text)
 	if len(n.kept) >= maxNotices && n.indexOf(next.cause) < 0 {
 		const further = "further warnings are only in the terminal, until you dismiss some"
-		next = keptNotice{pageNotice: pageNotice{Text: further, IsWarning: true}, cause: further}
+		next = keptNotice{Text: further, IsWarning: true, cause: further}
 	}
 	next.Time = time.Now()
 	if i := n.indexOf(next.cause); i >= 0 {

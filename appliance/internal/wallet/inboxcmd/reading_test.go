@@ -221,7 +221,7 @@ func TestAFetchThatHangsHoldsUpTheNextOnlyBriefly(t *testing.T) {
 func TestAFloodOfWarningsDropsNoEarlierOne(t *testing.T) {
 	var n notices
 	for i := range 6 * maxNotices {
-		n.keep(keptNotice{pageNotice: pageNotice{Text: fmt.Sprint(i / 2), IsWarning: true}})
+		n.keep(keptNotice{Text: fmt.Sprint(i / 2), IsWarning: true})
 	}
 	all := n.all()
 	want(t, "count", len(all), maxNotices+1)
@@ -232,10 +232,10 @@ func TestAWarningHasItsLatestTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var n notices
 		for i := range maxNotices {
-			n.keep(keptNotice{pageNotice: pageNotice{Text: fmt.Sprint(i), IsWarning: true}})
+			n.keep(keptNotice{Text: fmt.Sprint(i), IsWarning: true})
 		}
 		time.Sleep(time.Hour)
-		n.keep(keptNotice{pageNotice: pageNotice{Text: "0", IsWarning: true}})
+		n.keep(keptNotice{Text: "0", IsWarning: true})
 		want(t, "ages", [2]time.Duration{time.Since(n.all()[0].Time), time.Since(n.all()[1].Time)}, [2]time.Duration{0, time.Hour})
 	})
 }

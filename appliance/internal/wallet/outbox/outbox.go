@@ -202,7 +202,7 @@ func (o Outbox) Letter(id string) (Letter, error) {
 		return Letter{}, err
 	}
 	line, err := bufio.NewReader(f).ReadBytes('\n')
-	s := stored{Letter: Letter{ID: id, Since: stat.ModTime(), Size: stat.Size() - int64(len(line))}}
+	s := stored{ID: id, Since: stat.ModTime(), Size: stat.Size() - int64(len(line))}
 	if err := cmp.Or(err, json.Unmarshal(line, &s)); err != nil {
 		return Letter{}, fmt.Errorf("%s is damaged: %w", f.Name(), err)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
@@ -117,13 +118,14 @@ func mayBeAmongFirst(s policy.Step, wanted policy.Placement, isHere func(policy.
 
 // tellOfRoom says what limits the copies. The other relay counts them all against the share of the network that sends them.
 func (c policyCopyTo) tellOfRoom() {
-	show := "holdmail policy show"
+	var show strings.Builder
+	show.WriteString("holdmail policy show")
 	for _, flag := range [][2]string{{"--relay", c.Relay}, {"--audience", *cmp.Or(c.Audience, new(""))}, {"--socks", c.Socks}, {"--identity", c.Identity}} {
 		if flag[1] != "" {
-			show += " " + flag[0] + " " + terminal.ShellWord(flag[1])
+			show.WriteString(" " + flag[0] + " " + terminal.ShellWord(flag[1]))
 		}
 	}
-	cli.Tell("unread copies get only one sender's room at that relay, so a large file may not fit; to list the copies that wait, run: %s", show)
+	cli.Tell("unread copies get only one sender's room at that relay, so a large file may not fit; to list the copies that wait, run: %s", show.String())
 }
 
 // warnOfShorterLifetime warns if the relay at address reports that it keeps mail for less time than the account's. The

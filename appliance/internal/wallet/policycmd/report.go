@@ -75,9 +75,10 @@ func (a account) printStaying(ctx context.Context, relay string) error {
 	if len(r.Staying) == 0 {
 		return nil
 	}
-	text := "\nMail for these personas stays here, because they have rules of their own. To move it, run:\n"
+	var text strings.Builder
+	text.WriteString("\nMail for these personas stays here, because they have rules of their own. To move it, run:\n")
 	for _, name := range personaNames(r.Staying) {
-		text += fmt.Sprintf("  "+move+"\n", relay, name)
+		fmt.Fprintf(&text, "  "+move+"\n", relay, name)
 	}
-	return printSafely(text)
+	return printSafely(text.String())
 }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/receiving"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
 
@@ -56,7 +55,7 @@ func TestMailIsPrintedBeforeTheOutboxIsTried(t *testing.T) {
 	}))
 	defer own.Close()
 	to, _ := wallettest.SavedIdentity(t, theirs.URL)
-	r := Read{JSON: true, FetchFlags: receiving.FetchFlags{MaxAnswer: 1 << 20}}
+	r := Read{JSON: true, MaxAnswer: 1 << 20}
 	_, r.Identity = wallettest.SavedIdentity(t, own.URL)
 	r.Mail = t.TempDir()
 	slot, err := outbox.In(r.Mail).Lock(outbox.ID([32]byte{1}))

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/holdmail/holdmail/appliance/client"
@@ -132,14 +133,15 @@ func (a account) current() (*identity.Identity, error) {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return a.owner, nil
 	}
-	advice := "run it again"
+	var advice strings.Builder
+	advice.WriteString("run it again")
 	for _, old := range wallet.AsidesOf(a.file) {
 		if old.DID() == a.owner.DID() {
-			advice += " for the new identity; for the previous one, run: " + old.Command("", a.flags.Socks)
+			advice.WriteString(" for the new identity; for the previous one, run: " + old.Command("", a.flags.Socks))
 			break
 		}
 	}
-	return nil, cli.Temporary(fmt.Errorf("the identity in %s %w, so this %s ends: %s", a.file, errReplaced, cmp.Or(a.command, "read"), advice))
+	return nil, cli.Temporary(fmt.Errorf("the identity in %s %w, so this %s ends: %s", a.file, errReplaced, cmp.Or(a.command, "read"), advice.String()))
 }
 
 // withInbox calls use while the inbox belongs to the owner, and otherwise returns errReplaced. The path of the inbox is that

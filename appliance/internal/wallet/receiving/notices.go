@@ -315,8 +315,8 @@ func (a adviser) hasMail(ctx context.Context, address string, old wallet.OldIden
 	// The relay must not get a proof that it could use at another relay of the old identity.
 	theirs := wallet.RelaysOf(old.Identity)
 	relay.NamedOnly = address != "" && !cli.IsThisMachine(cli.HostOf(address)) && (len(theirs) != 1 || !wallet.IsListed(theirs, address))
-	ofOld := adviser{account: account{owner: old.Identity, inbox: inbox.Inbox(wallet.MailOf(old.File)), file: old.File}, isOld: true, losses: a.losses}
-	ofOld.Notify = a.Notify
+	ofOld := adviser{owner: old.Identity, inbox: inbox.Inbox(wallet.MailOf(old.File)), file: old.File, isOld: true, losses: a.losses,
+		Notify: a.Notify}
 	if a.known != nil {
 		ofOld.known = &knownFiles{losses: a.known.losses}
 	}

@@ -72,7 +72,7 @@ func TestAnOldOnionAddressIsNamedOnlyThroughTor(t *testing.T) {
 	const relay = "https://relay.invalid/didcomm"
 	present, _ := wallettest.SavedIdentity(t, relay)
 	old, file := wallettest.SavedIdentity(t, "http://p4ok4vrjjwqgb5ygu6udij3x6fdpmhwmtdmicvmxd2aqaxff5xzyqoqd.onion/didcomm")
-	c := adviser{account: account{Network: wallet.NetworkOf(present, ""), owner: present}}
+	c := adviser{Network: wallet.NetworkOf(present, ""), owner: present}
 	if _, err := c.hasMail(t.Context(), relay, wallet.OldIdentity{Identity: old, File: file}); !errors.Is(err, cli.ErrNoTor) {
 		t.Errorf("the question ends with %v, want one that needs Tor", err)
 	}

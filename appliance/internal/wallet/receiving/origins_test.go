@@ -154,7 +154,7 @@ func TestWhichLossesMayHaveAnOrigin(t *testing.T) {
 		"the second relay of a DID with none": {bare, false, true},
 		"the first relay of a DID with none":  {moved, false, false},
 	} {
-		a := adviser{account: account{owner: tt.owner}, isOld: tt.isOld, losses: losses}
+		a := adviser{owner: tt.owner, isOld: tt.isOld, losses: losses}
 		if got := a.originAt(friend).Copied; got != tt.want {
 			t.Errorf("%s: copied is %v, want %v", name, got, tt.want)
 		}

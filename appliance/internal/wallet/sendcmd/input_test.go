@@ -28,8 +28,8 @@ func setStdin(t *testing.T, text string) {
 func readDraft(t *testing.T, text *string, files []string) (sending.Draft, error) {
 	s := &spool{folder: t.TempDir()}
 	t.Cleanup(s.close)
-	f := MessageFlags{Attach: files}
-	f.Notify = notice.Print
+	f := MessageFlags{Attach: files,
+		Notify: notice.Print}
 	return f.readDraft(t.Context(), text, s)
 }
 

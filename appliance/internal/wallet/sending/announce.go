@@ -305,5 +305,5 @@ func AnnounceCommand(file, flag, socks string) string {
 	if len(priors) > 1 {
 		command += " --from " + terminal.ShellWord(priors[0].File)
 	}
-	return command + fileFlags(wallet.CorrespondentFlags{MailFlags: wallet.MailFlags{Identity: flag}, Socks: socks})
+	return command + fileFlags(wallet.CorrespondentFlags{Identity: flag, Socks: socks})
 }

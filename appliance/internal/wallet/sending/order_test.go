@@ -216,12 +216,12 @@ func TestSendRetriesTheOlderLetterInPlaceOfItsOwn(t *testing.T) {
 	p := newPenPals(t, relayOff)
 	leave(t, p.letter(2))
 	older := p.retrier().entries()[0]
-	o := ownLetter{parcel: parcel{letter: older.Letter, envelope: make([]byte, older.Size)}}
-	o.Until = time.Now().Add(time.Hour)
-	o.Pause = func(context.Context, time.Duration, error) error {
-		p.theirs.answer.Store(stored)
-		return nil
-	}
+	o := ownLetter{letter: older.Letter, envelope: make([]byte, older.Size),
+		Until: time.Now().Add(time.Hour),
+		Pause: func(context.Context, time.Duration, error) error {
+			p.theirs.answer.Store(stored)
+			return nil
+		}}
 	wallettest.Printed(t, func() error {
 		_, err := o.sendOlder(t.Context(), p.retrier(), func(outbox.Letter) bool { return true })
 		return err

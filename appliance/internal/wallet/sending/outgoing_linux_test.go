@@ -19,7 +19,7 @@ func TestAStartedCopyGivesItsRoomToTheLetter(t *testing.T) {
 	wallettest.WantError(t, p.try(t, stored), "") // makes the folders
 	o, err := p.writer().address(t.Context(), contacts.Contact{DID: did.ID(p.To), Private: true})
 	wallettest.WantError(t, err, "")
-	o.at = entry{Letter: outbox.Letter{ID: outbox.ID([32]byte{})}, box: outbox.In(p.Mail), notify: notice.Print}
+	o.at = entry{ID: outbox.ID([32]byte{}), box: outbox.In(p.Mail), notify: notice.Print}
 	o.draft, o.isPacked = Draft{id: "1", Text: "hi"}, true
 	wantFiles := func(want int) {
 		t.Helper()

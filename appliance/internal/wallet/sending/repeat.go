@@ -47,7 +47,7 @@ func (o *ownLetter) locate(p Retrier) {
 	open := o.openLetters(p)
 	for _, e := range slices.Backward(open) {
 		if content := contentIn(e); cmp.Or(e.Content, e.ID) == content && e.isRepeatable(open) {
-			o.at, o.content, o.wasRepeat = entry{Letter: outbox.Letter{ID: e.ID}, box: e.box, notify: o.Notify}, content, true
+			o.at, o.content, o.wasRepeat = entry{ID: e.ID, box: e.box, notify: o.Notify}, content, true
 			return
 		}
 	}

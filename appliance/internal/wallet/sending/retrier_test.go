@@ -87,13 +87,13 @@ func TestFollowPausesLongerEachTimeAndObeysTheRelay(t *testing.T) {
 
 func TestFollowTriesANewLetterAtOnceBehindOneThatIsTooLarge(t *testing.T) {
 	for _, tooLarge := range []bool{false, true} {
-		now, one := time.Now(), queue{{Letter: outbox.Letter{To: "did:x:bob", TooLarge: tooLarge}}}
+		now, one := time.Now(), queue{{To: "did:x:bob", TooLarge: tooLarge}}
 		plans := plansFor([]queue{one}, nil)
 		s := plans["did:x:bob"]
 		s.failed(delay{left: one}, now)
 		plansFor([]queue{one}, plans)
 		before := s.isDue(now)
-		plansFor([]queue{append(one, entry{Letter: outbox.Letter{ID: "new"}})}, plans)
+		plansFor([]queue{append(one, entry{ID: "new"})}, plans)
 		if before || s.isDue(now) != tooLarge {
 			t.Errorf("too large = %t: due = %t, and with a new letter %t; want false and %[1]t", tooLarge, before, s.isDue(now))
 		}
@@ -267,10 +267,9 @@ func TestSendSaysThatALetterWaitsOnlyIfItIsSaved(t *testing.T) {
 		if !saves { // a folder has the name of the letter
 			wallettest.WantError(t, os.Mkdir(filepath.Join(string(outbox.In(p.mail)), outbox.ID([32]byte{1})), 0o700), "")
 		}
-		o := ownLetter{mail: inbox.Inbox(p.mail), parcel: parcel{
-			letterSender: letterSender{options: outbox.Options{Anonymous: true}}, slot: slot,
-			letter: outbox.Letter{State: outbox.Started, Since: time.Now(), To: "did:x:bob"}, envelope: []byte("{}"),
-		}}
+		o := ownLetter{mail: inbox.Inbox(p.mail),
+			options: outbox.Options{Anonymous: true}, slot: slot,
+			letter: outbox.Letter{State: outbox.Started, Since: time.Now(), To: "did:x:bob"}, envelope: []byte("{}")}
 		wallettest.WantError(t, o.conclude(t.Context(), try{err: cli.Temporary(errors.New("the relay is off"))}), want)
 		if got := statesIn(p); saves && got != outbox.Waiting {
 			t.Errorf("the letter is %q, want %q", got, outbox.Waiting)

@@ -83,7 +83,7 @@ func TestASlowLookupPausesTheLetterOfASend(t *testing.T) {
 	to, _ := s.writer().Recipient(s.To)
 	c, err := s.writer().letterSender(t.Context(), to)
 	wallettest.WantError(t, err, "")
-	o := ownLetter{parcel: parcel{letterSender: c, draft: Draft{Text: "hello"}}, to: to, mail: inbox.Inbox(s.Mail), lookupTime: longSilence}
+	o := ownLetter{letterSender: c, draft: Draft{Text: "hello"}, to: to, mail: inbox.Inbox(s.Mail), lookupTime: longSilence}
 	o.party, o.errLookup = c.partyOf(to.DID)
 	wallettest.WantTemporary(t, o.send(t.Context(), p.retrier()), true)
 	p.theirs.takePosts()

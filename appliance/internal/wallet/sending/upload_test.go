@@ -449,7 +449,7 @@ func TestASubmissionLeavesItsPartsToFollow(t *testing.T) {
 	}
 	u.want(t, "g")
 
-	older := entry{Letter: outbox.Letter{ID: "older", Size: photoBytes, NextTry: time.Now().Add(time.Hour)}}
+	older := entry{ID: "older", Size: photoBytes, NextTry: time.Now().Add(time.Hour)}
 	q := append(queue{older}, u.retrier().entries()...)
 	plan := schedule{letters: []string{older.ID}, due: time.Now().Add(time.Minute)}
 	if plan.update(q); !plan.isDue(time.Now()) || !q[0].NextTry.IsZero() {

@@ -81,7 +81,7 @@ func TestOnAFullDiskTheCopyMakesRoomForItsLetter(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o.at = entry{Letter: outbox.Letter{ID: outbox.ID([32]byte{1})}, box: outbox.In(p.Mail), notify: notice.Print}
+	o.at = entry{ID: outbox.ID([32]byte{1}), box: outbox.In(p.Mail), notify: notice.Print}
 	o.keepCopy()
 	for _, step := range []struct {
 		err     error

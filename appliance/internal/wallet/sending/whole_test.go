@@ -298,8 +298,8 @@ func TestTheOutboxHasNoKeyInTheClear(t *testing.T) {
 	u := newUploading(t, 1)
 	u.answerAll(relayOff)
 	wallettest.WantTemporary(t, u.send(t, album("hi", 2)), true)
-	other := parcel{letter: u.retrier().entries()[0].Letter}
-	other.Identity = u.owner
+	other := parcel{letter: u.retrier().entries()[0].Letter,
+		Identity: u.owner}
 	if _, err := other.reopen(); err == nil || !strings.Contains(err.Error(), "other keys") {
 		t.Errorf("another identity gets the error %v, want one about its keys", err)
 	}

@@ -164,7 +164,7 @@ func (w Writer) address(ctx context.Context, to contacts.Contact) (*ownLetter, e
 	if err != nil {
 		return nil, err
 	}
-	o := &ownLetter{parcel: parcel{letterSender: c, isPatient: true, retry: time.Duration(w.Retry) * time.Second}, to: to, noOutbox: w.NoOutbox, noCopy: w.NoCopy}
+	o := &ownLetter{letterSender: c, isPatient: true, retry: time.Duration(w.Retry) * time.Second, to: to, noOutbox: w.NoOutbox, noCopy: w.NoCopy}
 	if o.book, err = w.ReadBook(); err != nil && len(o.book.List) > 0 { // an unreadable contact list was already reported by Writer.Recipient
 		w.Notify.Warn("%v", err)
 	}
@@ -199,8 +199,8 @@ func (w Writer) letterSender(ctx context.Context, to contacts.Contact) (letterSe
 	if err != nil {
 		return letterSender{}, err
 	}
-	options := outbox.Options{Anonymous: w.Anonymous, Private: w.Private || to.Private, Socks: w.Socks, Gatekeeper: w.Gatekeeper, Proxied: hasHTTPSProxy()}
-	options.Labels = outbox.Labels{Tag: w.Tag, Persona: w.Persona}
+	options := outbox.Options{Anonymous: w.Anonymous, Private: w.Private || to.Private, Socks: w.Socks, Gatekeeper: w.Gatekeeper, Proxied: hasHTTPSProxy(),
+		Tag: w.Tag, Persona: w.Persona}
 	if self != nil {
 		options.Own = wallet.RelaysOf(self)
 		network := wallet.NetworkOf(self, w.Socks)

@@ -135,7 +135,7 @@ func TestASenderAtHomeReachesTheRelaysOfItsNeighbours(t *testing.T) {
 		{own: onion, path: "/didcomm"},
 	} {
 		url, posts := replying(t, []reply{{202, "", ""}})
-		err := Sender{Network: Network{socks: tt.socks}, Own: strings.Fields(tt.own)}.Send(t.Context(), url+tt.path, []byte("{}"))
+		err := Sender{socks: tt.socks, Own: strings.Fields(tt.own)}.Send(t.Context(), url+tt.path, []byte("{}"))
 		if posts.Load() != tt.posts || errors.Is(err, errPrivate) != (tt.posts == 0) {
 			t.Errorf("%+v: %v after %d posts", tt, err, posts.Load())
 		}
@@ -163,7 +163,7 @@ func TestAFailureOfTheProxyIsSaidInWords(t *testing.T) {
 	}()
 	socks := proxy.Addr().String()
 	for _, want := range []string{"the SOCKS proxy gets no connection to it", "no SOCKS proxy listens at " + socks} {
-		err := Sender{Network: Network{socks: socks}}.Send(t.Context(), "https://relay.example", []byte("{}"))
+		err := Sender{socks: socks}.Send(t.Context(), "https://relay.example", []byte("{}"))
 		if err == nil || cli.ExitCode(err) != cli.ExitLater || !strings.HasSuffix(err.Error(), "cannot be reached: "+want) {
 			t.Errorf("Send = %v, want %q", err, want)
 		}

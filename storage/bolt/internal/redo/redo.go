@@ -42,7 +42,7 @@ type Writer struct {
 
 // New returns the content of an empty log with a new ID. The caller puts that into its file, and sets Writer.Offset.
 func New(secret []byte, size int) (*Writer, []byte) {
-	w := &Writer{Place: Place{Bytes: size}, sum: newSummer(secret)}
+	w := &Writer{Bytes: size, sum: newSummer(secret)}
 	rand.Read(w.ID[:]) // never fails
 	return w, w.sectors(record{}, size/sectorBytes, nil)
 }

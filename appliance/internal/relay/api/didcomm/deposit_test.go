@@ -289,7 +289,7 @@ func TestResponsesToRefusals(t *testing.T) {
 		{mailbox.Refusal{Code: "persona_not_active"}, 404, `{"error":"the recipient has no such persona","code":"persona_not_active"}`},
 	} {
 		t.Run(fmt.Sprint(tt.refusal.Code, tt.refusal.Reason), func(t *testing.T) {
-			r := newDecider(&decider{Decision: mailbox.Decision{Refused: &tt.refusal}})
+			r := newDecider(&decider{Refused: &tt.refusal})
 			res, body := r.call(t, "POST", "/api/v1/messages", envelope)
 			check(t, res, body, tt.status, tt.want)
 		})

@@ -209,7 +209,7 @@ func TestRenewalInformationIsChecked(t *testing.T) {
 			fmt.Fprint(w, tt.body)
 		})
 		server := httptest.NewServer(mux)
-		o := orderer{ACMEOptions: ACMEOptions{Directory: server.URL + "/dir"}, transport: newTransport(nil)}
+		o := orderer{Directory: server.URL + "/dir", transport: newTransport(nil)}
 		if _, wait, err := o.renewalInfo(t.Context(), leaf); wait != time.Hour || !strings.Contains(fmt.Sprint(err), tt.want) {
 			t.Errorf("%d %.80q: %v and %v, want an hour and %q", tt.status, tt.body, wait, err, tt.want)
 		}

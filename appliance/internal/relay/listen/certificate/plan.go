@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"encoding/binary"
+	"maps"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/times"
@@ -114,9 +115,7 @@ func (a *ACME) Renewal(domain string) Renewal {
 // like any other.
 func (a *ACME) ReplaceNow() {
 	a.mu.Lock()
-	for domain, pair := range a.pairs {
-		a.forced[domain] = pair
-	}
+	maps.Copy(a.forced, a.pairs)
 	a.mu.Unlock()
 	a.TryNow()
 }

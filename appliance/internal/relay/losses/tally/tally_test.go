@@ -48,7 +48,7 @@ func (d *disk) Change(ctx context.Context, c storage.RowChange) error {
 
 func newDisk(t *testing.T) *disk {
 	now := clock.NewFake(time.Now())
-	s, err := bolt.OpenMemory(bolt.Options{Options: storage.Options{Clock: now}})
+	s, err := bolt.OpenMemory(bolt.Options{Clock: now})
 	must(t, err)
 	t.Cleanup(func() { s.Close() })
 	return &disk{Rows: s.Rows(), clock: now}

@@ -70,8 +70,8 @@ func (w *world) must(err error) {
 // chunk returns a chunk for the cache of ann, which expires after two hours.
 func chunk(group string, sequence, total int) Arrival {
 	return Arrival{
-		Envelope: openpayload.Envelope{Heading: openpayload.Heading{Group: group, Total: total}, ID: fmt.Sprint(group, "-", sequence), Sequence: sequence},
-		Box:      "ann", Route: Route{TTL: 2 * time.Hour, Shelves: []openpayload.Shelf{openpayload.Cache}},
+		Group: group, Total: total, ID: fmt.Sprint(group, "-", sequence), Sequence: sequence,
+		Box: "ann", Route: Route{TTL: 2 * time.Hour, Shelves: []openpayload.Shelf{openpayload.Cache}},
 	}
 }
 

@@ -72,10 +72,10 @@ func Of(c config.Config, m Machine) List {
 		l.add(scheme+net.JoinHostPort(ip.String(), port)+c.BasePath, listening, c.HTTPS.On() && !slices.Contains(m.Names, ip.String()))
 	}
 	if c.UnixSocket != "" {
-		l.ways = append(l.ways, way{Address: status.Address{Kind: status.UnixSocket, URL: c.UnixSocket}, origin: listening})
+		l.ways = append(l.ways, way{Kind: status.UnixSocket, URL: c.UnixSocket, origin: listening})
 	}
 	if trustsProxy(c) {
-		l.ways = append(l.ways, way{Address: status.Address{Kind: status.Domain}, origin: proxied, vague: true})
+		l.ways = append(l.ways, way{Kind: status.Domain, origin: proxied, vague: true})
 	}
 	return l
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/push"
 	"github.com/holdmail/holdmail/appliance/internal/relay/engine"
-	"github.com/holdmail/holdmail/appliance/outgoing"
 )
 
 // ownerURLs is a list of owners.
@@ -90,7 +89,7 @@ func TestAURLFailsUntilItWorksOrLeavesTheList(t *testing.T) {
 
 func TestAURLThatNeedsAMissingProxyIsReportedBeforeItsFirstCall(t *testing.T) {
 	owners := ownerURLs{"ann": "https://push.example/ann"}
-	if got := open(t, owners, push.Rule{Rule: outgoing.Rule{OnlyTor: true}}).Status(); len(got) != 1 || !got[0].NoProxy {
+	if got := open(t, owners, push.Rule{OnlyTor: true}).Status(); len(got) != 1 || !got[0].NoProxy {
 		t.Errorf("behind Tor, Status = %+v, want that the proxy is missing", got)
 	}
 	if got := open(t, owners, push.Rule{}).Status(); len(got) != 0 {

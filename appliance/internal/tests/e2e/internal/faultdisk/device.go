@@ -80,7 +80,7 @@ func serveFUSE(t testing.TB, folder string, root fs.InodeEmbedder) {
 	if err != nil {
 		t.Fatalf("the test needs root, FUSE and loop devices: %s: %v", fuseDevice, err)
 	}
-	server, err := fs.Mount(fmt.Sprint("/dev/fd/", connection), root, &fs.Options{MountOptions: fuse.MountOptions{MaxWrite: 1 << 20}})
+	server, err := fs.Mount(fmt.Sprint("/dev/fd/", connection), root, &fs.Options{MaxWrite: 1 << 20})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -42,7 +42,7 @@ func NewFolder(t testing.TB) *Folder {
 	root := &fs.LoopbackRoot{Path: f.Below}
 	node := &failingNode{&fs.LoopbackNode{RootData: root}, f}
 	root.RootNode = node
-	server, err := fs.Mount(f.Dir, node, &fs.Options{MountOptions: fuse.MountOptions{DirectMountStrict: true, MaxWrite: 1 << 20}})
+	server, err := fs.Mount(f.Dir, node, &fs.Options{DirectMountStrict: true, MaxWrite: 1 << 20})
 	if err != nil {
 		t.Fatalf("mounting a FUSE file system, which needs root and /dev/fuse: %v", err)
 	}
