@@ -43,4 +43,10 @@ require (
 	honnef.co/go/tools v0.8.2 // indirect
 )
 
+// .ci/run changes these folders while other steps list the packages.
+ignore (
+	./dist
+	node_modules
+)
+
 tool honnef.co/go/tools/cmd/staticcheck

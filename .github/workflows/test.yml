@@ -16,7 +16,7 @@ jobs:
       matrix:
         command:
           - sh .ci/test -timeout 10m # names a test that hangs, before the job ends
-          - bash .ci/run lint javascript
+          - bash .ci/run lint scripts javascript
           - sudo apt-get update && sudo apt-get install -y redis-server && sudo env "PATH=$PATH" bash .ci/run race
           - bash .ci/run compatible
           - go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...

@@ -20,12 +20,13 @@ var (
 
 func TestEachKindOfDownloadHasTheDocsAndTheirLinksWork(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct{ name, unpack, folder string }{
+	downloads := []struct{ name, unpack, folder string }{
 		{"Linux", `tar -xzf dist/holdmail-linux-armv6.tar.gz -C "$1"`, "holdmail"},
+		{"Debian", `dpkg-deb --extract dist/holdmail_arm64.deb "$1"`, "usr/share/doc/holdmail"},
 		{"macOS", `tar -xzf dist/holdmail-macos-arm64.tar.gz -C "$1"`, "holdmail"},
 		{"Windows", `busybox unzip -q dist/holdmail-windows-amd64.zip -d "$1"`, "holdmail"},
-		{"Debian", `dpkg-deb --extract dist/holdmail_arm64.deb "$1"`, "usr/share/doc/holdmail"},
-	} {
+	}
+	for _, tt := range sized(downloads[:2], downloads) {
 		t.Run(tt.name, func(t *testing.T) {
 			unpacked := t.TempDir()
 			outside(t, tt.unpack, unpacked)

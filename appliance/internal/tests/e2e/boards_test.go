@@ -13,11 +13,12 @@ import (
 type board struct{ name, emulator, env string }
 
 func boards() []board {
-	return []board{
+	all := []board{
 		{"arm64", "qemu-aarch64-static", "GOARCH=arm64"},
-		{"armv7", "qemu-arm-static", "GOARCH=arm GOARM=7"},
 		{"armv6", "qemu-arm-static", "GOARCH=arm GOARM=6"},
+		{"armv7", "qemu-arm-static", "GOARCH=arm GOARM=7"},
 	}
+	return sized(all[:2], all)
 }
 
 // holdmail builds holdmail for the board, and returns the command that runs it in an emulator.
