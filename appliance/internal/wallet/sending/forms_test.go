@@ -9,13 +9,16 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
@@ -61,6 +64,9 @@ type arrival struct {
 type formRelay struct {
 	url   string
 	owner *identity.Identity
+
+	address     string
+	connections atomic.Int64 // that are open
 
 	mu    sync.Mutex // guards the rest, but is not held during answer
 	offer string
@@ -169,6 +175,29 @@ func (f *formRelay) store(q request, opened didcrypt.Opened) {
 	f.arrivals = append(f.arrivals, m)
 }
 
+func (f *formRelay) countConnections(_ net.Conn, state http.ConnState) {
+	switch state {
+	case http.StateNew:
+		f.connections.Add(1)
+	case http.StateClosed:
+		f.connections.Add(-1)
+	}
+}
+
+// awaitPosts returns once the relay has served all posts of a command that has ended, also those that it has broken off.
+func (f *formRelay) awaitPosts(t *testing.T) {
+	last, err := net.Dial("tcp", f.address)
+	wallettest.WantError(t, err, "")
+	defer last.Close()
+	last.(*net.TCPConn).CloseWrite()
+	io.Copy(io.Discard, last) // the relay has accepted all earlier connections when it closes this one
+	for began := time.Now(); f.connections.Load() > 0; time.Sleep(time.Millisecond) {
+		if time.Since(began) > time.Minute {
+			t.Fatal("the command has left a connection open")
+		}
+	}
+}
+
 // change calls edit while no request reads the relay.
 func (f *formRelay) change(edit func()) {
 	f.mu.Lock()
@@ -243,9 +272,11 @@ func newUploadingAtOnce(t *testing.T, relays int) (u uploading) {
 	var urls []string
 	for range relays {
 		f := &formRelay{offer: roomyOffer, parts: map[[sha256.Size]byte][]byte{}}
-		server := httptest.NewServer(f)
+		server := httptest.NewUnstartedServer(f)
+		server.Config.ConnState = f.countConnections
+		server.Start()
 		t.Cleanup(server.Close)
-		f.url = server.URL + "/didcomm"
+		f.url, f.address = server.URL+"/didcomm", server.Listener.Addr().String()
 		u.relays, urls = append(u.relays, f), append(urls, f.url)
 	}
 	owner := wallettest.NewAddress(t, urls[0], urls[1:]...)

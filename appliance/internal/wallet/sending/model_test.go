@@ -151,6 +151,9 @@ func (h *history) run(troubles []trouble, run func(context.Context) error) (isKi
 	}
 	err = run(ctx)
 	cancelling.Wait()
+	for _, f := range h.relays {
+		f.awaitPosts(h.t) // the next command has other offers and troubles
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if atKill != "" {
