@@ -22,7 +22,7 @@ func TestEachKindOfDownloadHasTheDocsAndTheirLinksWork(t *testing.T) {
 	t.Parallel()
 	downloads := []struct{ name, unpack, folder string }{
 		{"Linux", `tar -xzf dist/holdmail-linux-armv6.tar.gz -C "$1"`, "holdmail"},
-		{"Debian", `dpkg-deb --extract dist/holdmail_arm64.deb "$1"`, "usr/share/doc/holdmail"},
+		{"Debian", `dpkg-deb --extract dist/holdmail_armhf.deb "$1"`, "usr/share/doc/holdmail"},
 		{"macOS", `tar -xzf dist/holdmail-macos-arm64.tar.gz -C "$1"`, "holdmail"},
 		{"Windows", `busybox unzip -q dist/holdmail-windows-amd64.zip -d "$1"`, "holdmail"},
 	}

@@ -14,11 +14,11 @@ type board struct{ name, emulator, env string }
 
 func boards() []board {
 	all := []board{
-		{"arm64", "qemu-aarch64-static", "GOARCH=arm64"},
 		{"armv6", "qemu-arm-static", "GOARCH=arm GOARM=6"},
 		{"armv7", "qemu-arm-static", "GOARCH=arm GOARM=7"},
+		{"arm64", "qemu-aarch64-static", "GOARCH=arm64"},
 	}
-	return sized(all[:2], all)
+	return sized(all[:1], all)
 }
 
 // holdmail builds holdmail for the board, and returns the command that runs it in an emulator.

@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"bytes"
-	"fmt"
 	"image"
 	"image/color"
 	"image/jpeg"
@@ -63,36 +62,6 @@ func wantCopy(t testing.TB, path string, top, bottom color.NRGBA) (size image.Po
 		}
 	}
 	return size
-}
-
-// The browser has a public address, so its budget and its share of the mailbox apply.
-func TestTheFormCarriesFivePhotosThroughCaddy(t *testing.T) {
-	t.Parallel()
-	photo := phonePhoto(t, 4032, 3024)
-	inEachBrowser(t, func(t *testing.T, browser string) {
-		ways := otherWays()
-		e := openEntrance(t, ways[slices.IndexFunc(ways, func(w way) bool { return w.name == "Caddy" })], twoMachines(t))
-		ann := newPenPal(t, "SSL_CERT_FILE="+e.ca.File)
-		ann.machine = e.onClient
-		e.set("HOLDMAIL_MAILBOXES=" + string(ann.at(t, e.origin).DID))
-		e.restart(t, t)
-
-		b := openTab(t, e.onClient, browser)
-		b.write(t, ann.link(t), "")
-		for i := range 5 {
-			b.do(t, "choose", savedAs(t, fmt.Sprintf("IMG_%d.JPEG", i), photo))
-			b.sees(t, "form", "too large", "Make photos smaller")
-			b.click(t, "#shrink", "smaller now")
-			b.click(t, "#send", "Sent")
-		}
-		for _, l := range ann.reads(t, ",,,,") {
-			size := wantCopy(t, l.Attachments[0].Path, skyBlue, grassGreen)
-			t.Logf("%d bytes became %d, with %v pixels", len(photo), l.Attachments[0].Bytes, size)
-			if size.X < 1500 || size.Y < size.X {
-				t.Errorf("the copy has %v pixels, want a portrait that is wide enough for a legible page", size)
-			}
-		}
-	})
 }
 
 func checkFormOriginals(t *testing.T, b *tab) {

@@ -4,8 +4,8 @@ package e2e
 
 import "testing"
 
-// TestRaces repeats the tests that keep a relay or pull busy with many things at once. Both then run with the race
-// detector, and a race in their log fails the test.
+// TestRaces repeats the tests that keep a relay, pull or a wallet busy with many things at once. All then run with the race
+// detector, and a race in their log or their exit code fails the test.
 func TestRaces(t *testing.T) {
 	t.Run("kills", TestKilledRelayKeepsAcknowledgedMail)
 	t.Run("webhooks", TestWebhooksSurviveKills)
@@ -20,4 +20,6 @@ func TestRaces(t *testing.T) {
 	t.Run("slow deliveries", TestSlowDeliverCallsAreLimitedAndCancelled)
 	t.Run("waits", TestDepositWakesWaitingFetches)
 	t.Run("a stop", TestStopCutsSlowReaders)
+	t.Run("an upload", TestAPhotoThatWasWrittenOfflinePassesAProxysSizeLimit)
+	t.Run("two readers", TestTwoComputersDoNotSplitAFile)
 }
