@@ -16,14 +16,14 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sendcmd"
 )
 
-// flagFurtherFiles is sendcmd.FlagFurtherFiles for send and reply. It returns the line of another command as it is.
-func flagFurtherFiles(parser *kong.Kong, args []string) (flagged []string, isFound bool, err error) {
+// readLine is sendcmd.ReadLine for send and reply. It returns the line of another command as it is.
+func readLine(parser *kong.Kong, args []string) (sendcmd.Line, error) {
 	if args[0] != "send" && args[0] != "reply" {
-		return args, false, nil
+		return sendcmd.Line{Words: args}, nil
 	}
 	commands := parser.Model.Children
 	command := commands[slices.IndexFunc(commands, func(c *kong.Node) bool { return c.Name == args[0] })]
-	return sendcmd.FlagFurtherFiles(args, func(flag string) bool {
+	return sendcmd.ReadLine(args, func(flag string) bool {
 		return slices.ContainsFunc(command.Flags, func(f *kong.Flag) bool { return "--"+f.Name == flag && !f.IsBool() })
 	})
 }

@@ -58,16 +58,16 @@ func run(ctx context.Context, args []string) int {
 		return code
 	}
 	parser := parserFor(args[0])
-	args, hasFurtherFiles, err := flagFurtherFiles(parser, args)
+	line, err := readLine(parser, args)
 	if err != nil {
 		return cli.Fail(err)
 	}
-	command, err := parser.Parse(args)
+	command, err := parser.Parse(line.Words)
 	if err != nil {
-		return cli.Fail(cmp.Or(explainGuess(args), fmt.Errorf("%w%s; see %s --help", parseError{err}, rightForm(err), namedCommand(err))))
+		return cli.Fail(cmp.Or(explainGuess(line.Words), fmt.Errorf("%w%s; see %s --help", parseError{err}, rightForm(err), namedCommand(err))))
 	}
-	if message, ok := reflect.TypeAssert[interface{ IgnoreInput() }](command.Selected().Target.Addr()); ok && hasFurtherFiles {
-		message.IgnoreInput()
+	if message, ok := reflect.TypeAssert[interface{ SetLine(sendcmd.Line) }](command.Selected().Target.Addr()); ok {
+		message.SetLine(line)
 	}
 	cli.WarnEach(argumentWarnings(command))
 	if err := checkTorsocks(command); err != nil {

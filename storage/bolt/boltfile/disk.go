@@ -9,7 +9,13 @@ import (
 
 // FreeAt returns how many bytes are free for this process on the disk of a path. It reports false for a file system
 // without a size, such as ramfs.
-func FreeAt(path string) (bytes int64, limited bool, err error) { return disk.FreeAt(path) }
+func FreeAt(path string) (bytes int64, limited bool, err error) {
+	bytes, size, err := disk.SpaceAt(path)
+	return bytes, size > 0, err
+}
+
+// SpaceAt is like FreeAt, and returns the size of the disk, which is 0 if it has none.
+func SpaceAt(path string) (free, size int64, err error) { return disk.SpaceAt(path) }
 
 // WriteInPlace prepares an empty file to become the copy of a database: on btrfs it turns off copy-on-write, so that
 // the file's blocks can be overwritten on a full disk. CopiesOnWrite tells whether that has worked.

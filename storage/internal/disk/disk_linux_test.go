@@ -21,7 +21,8 @@ func TestFreeSpaceIsCountedInFragments(t *testing.T) {
 		{"no size", unix.Statfs_t{Bsize: 4096, Frsize: 4096}, 0, false},
 		{"endless", unix.Statfs_t{Blocks: math.MaxUint64, Bavail: math.MaxUint64, Frsize: 4096}, math.MaxInt64 - 4095, true},
 	} {
-		if got, limited := free(tt.st); got != tt.want || limited != tt.limited {
+		got, size := space(tt.st)
+		if limited := size > 0; got != tt.want || limited != tt.limited {
 			t.Errorf("%s: free = %d, %v; want %d, %v", tt.name, got, limited, tt.want, tt.limited)
 		}
 	}

@@ -17,7 +17,7 @@ func SyncFolder(path string) error {
 	return cmp.Or(durable.SyncFolder(folder), folder.Close())
 }
 
-var windowsDevice = lazy.Regexp(`(?i)^(con|prn|aux|nul|(com|lpt)[0-9¹²³]) *(\.|$)`)
+var windowsDevice = lazy.Regexp(`(?i)^(con|conin\$|conout\$|prn|aux|nul|(com|lpt)[0-9¹²³]) *(\.|$)`)
 
 // IsWindowsDevice reports whether Windows takes the name of a file for a device. Before Windows 11 it does so with any
 // extension.

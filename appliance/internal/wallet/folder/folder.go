@@ -8,9 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf8"
+
+	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 )
 
 // Limits of a folder. An empty folder costs a block of the reader's disk, and almost nothing in a ZIP.
@@ -25,20 +27,32 @@ var (
 	ErrTooDeep = errors.New("it has more than 32 levels of folders")
 )
 
-// CheckName returns an error for a path that is not unpacked on any system. The path has slashes, and none at its end. A
-// system may refuse further paths, as filepath.Localize tells.
+// CheckName returns an error for a path that is not unpacked on any system. The path has slashes, and none at its end.
 func CheckName(path string) error {
-	switch {
-	case !utf8.ValidString(path):
-		return fmt.Errorf("the name %q is not in UTF-8", path)
+	switch path = UnpackedName(path); {
 	case !fs.ValidPath(path) || path == ".":
 		return fmt.Errorf("the name %q is not a path inside the folder", path)
-	case strings.ContainsFunc(path, func(c rune) bool { return unicode.In(c, unicode.Cc, unicode.Bidi_Control) }):
-		return fmt.Errorf("the name %q has a control character", path)
 	case levelsOf(path) > MaxLevels:
 		return ErrTooDeep
 	}
 	return nil
+}
+
+// UnpackedName returns a path with _ for each control character and direction mark, and for what is not UTF-8.
+func UnpackedName(path string) string {
+	return strings.Map(func(c rune) rune {
+		if unicode.In(c, unicode.Cc, unicode.Bidi_Control) {
+			return '_'
+		}
+		return c
+	}, strings.ToValidUTF8(path, "_"))
+}
+
+// isRefusedOnWindows reports whether Windows takes a name in a path for anything but an ordinary file of that name.
+func isRefusedOnWindows(path string) bool {
+	return slices.ContainsFunc(strings.Split(path, "/"), func(name string) bool {
+		return paths.IsWindowsDevice(name) || strings.TrimRight(name, ". ") != name || strings.ContainsAny(name, `<>:"\|?*`)
+	})
 }
 
 func levelsOf(path string) int { return strings.Count(path, "/") + 1 }

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// ErrChanged means that a file is no longer what its Entry says.
-var ErrChanged = errors.New("it has changed while it was read")
+// noTime is the date of an entry without a time, and the first that a ZIP can have.
+var noTime = time.Date(1980, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // Entry is a file or a folder inside the folder.
 type Entry struct {
@@ -22,18 +22,23 @@ type Entry struct {
 
 	// These are for a file.
 	Size         int64
+	Checksum     *uint32 // CRC-32; without it, Pack reads the file twice, and Size is only an estimate
 	IsExecutable bool
 	Open         func() (io.ReadCloser, error)
 }
 
-// Pack writes the entries as a ZIP without compression. The same entries give the same bytes. It opens each file once, in
-// their order, and checks neither names nor limits. The error for a file is an *fs.PathError with the path of its entry.
-//
-// An entry without a time has the MS-DOS date 0, and no extended timestamp.
+// Pack writes the entries as a ZIP without compression, with each size and checksum before its content. The same entries
+// give the same bytes. It reads the files in their order, and checks neither names nor limits. The error for a file is an
+// *fs.PathError with the path of its entry.
 func Pack(ctx context.Context, w io.Writer, entries []Entry) error {
-	archive, buffer := zip.NewWriter(bufio.NewWriterSize(w, 64<<10)), make([]byte, 64<<10)
+	archive, buffer := zip.NewWriter(bufio.NewWriterSize(w, bufferBytes)), make([]byte, bufferBytes)
+	scratch := zip.NewWriter(io.Discard)
 	for _, e := range entries {
-		content, err := archive.CreateHeader(e.header())
+		e, err := e.measured(ctx, buffer)
+		if err != nil {
+			return err
+		}
+		content, err := archive.CreateRaw(e.header(scratch))
 		if err == nil && !e.IsFolder {
 			err = e.copyTo(ctx, content, buffer)
 		}
@@ -44,63 +49,64 @@ func Pack(ctx context.Context, w io.Writer, entries []Entry) error {
 	return archive.Close()
 }
 
+// Inside returns the entries below a top folder, for a ZIP that is unpacked by hand.
+func Inside(top string, entries []Entry) []Entry {
+	all := []Entry{{Path: top, IsFolder: true}}
+	for _, e := range entries {
+		e.Path = top + "/" + e.Path
+		all = append(all, e)
+	}
+	return all
+}
+
 // PackedSize returns how many bytes Pack writes, if that is less than 4 GiB. It opens no file.
 func PackedSize(entries []Entry) int64 {
-	const localHeader, centralHeader, timestamp, descriptor, directoryEnd = 30, 46, 9, 16, 22
+	const localHeader, centralHeader, timestamp, directoryEnd = 30, 46, 9, 22
 	size := int64(directoryEnd)
 	for _, e := range entries {
-		h := e.header()
-		size += localHeader + centralHeader + 2*int64(len(h.Name))
-		if !h.Modified.IsZero() {
+		size += localHeader + centralHeader + 2*int64(len(e.zipName())) + e.Size
+		if e.hasTime() {
 			size += 2 * timestamp
-		}
-		if !e.IsFolder {
-			size += e.Size + descriptor
 		}
 	}
 	return size
 }
 
-// header tells neither the sender's time zone nor who else may read the file.
-func (e Entry) header() *zip.FileHeader {
-	h := &zip.FileHeader{Name: e.Path, Method: zip.Store}
-	if seconds := e.Modified.Unix(); seconds > 0 && seconds <= math.MaxUint32 { // the range of a ZIP's timestamp
-		h.Modified = e.Modified.UTC()
+func (e Entry) zipName() string {
+	if e.IsFolder {
+		return e.Path + "/"
+	}
+	return e.Path
+}
+
+// hasTime reports whether the entry's time is in the range of a ZIP's timestamp.
+func (e Entry) hasTime() bool { return e.Modified.Unix() > 0 && e.Modified.Unix() <= math.MaxUint32 }
+
+// header tells neither the sender's time zone nor who else may read the file. Only CreateHeader encodes a time and marks a
+// name as UTF-8, so a copy of the header first goes through scratch.
+func (e Entry) header(scratch *zip.Writer) *zip.FileHeader {
+	const sizeFollows = 0x8
+	encoded := &zip.FileHeader{Name: e.zipName(), Method: zip.Store, Modified: noTime}
+	if e.hasTime() {
+		encoded.Modified = e.Modified.UTC()
+	}
+	scratch.CreateHeader(encoded) // CreateRaw has the same error
+	h := *encoded
+	h.Flags &^= sizeFollows
+	if !e.hasTime() {
+		h.Extra = nil // the date must be the same in each time zone
 	}
 	switch {
 	case e.IsFolder:
-		h.Name += "/"
 		h.SetMode(fs.ModeDir | 0o700)
+		return &h
 	case e.IsExecutable:
 		h.SetMode(0o700)
 	default:
 		h.SetMode(0o600)
 	}
-	return h
-}
-
-// copyTo returns the errors of w and ctx as they are.
-func (e Entry) copyTo(ctx context.Context, w io.Writer, buffer []byte) error {
-	r, err := e.Open()
-	if err != nil {
-		return e.failure(err)
-	}
-	defer r.Close()
-	for left := e.Size; ctx.Err() == nil; {
-		n, errRead := r.Read(buffer)
-		left -= int64(n)
-		isShort := errRead == io.EOF && left > 0
-		if isShort || left < 0 {
-			return e.failure(ErrChanged)
-		}
-		if _, err := w.Write(buffer[:n]); err != nil || errRead == io.EOF {
-			return err
-		}
-		if errRead != nil {
-			return e.failure(errRead)
-		}
-	}
-	return ctx.Err()
+	h.CRC32, h.CompressedSize64, h.UncompressedSize64 = *e.Checksum, uint64(e.Size), uint64(e.Size)
+	return &h
 }
 
 // failure returns err with the path of the entry, in place of any other path.

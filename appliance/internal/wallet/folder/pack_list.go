@@ -1,7 +1,7 @@
 package folder
 
 import (
-	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -9,30 +9,38 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"syscall"
 
 	"golang.org/x/text/unicode/norm"
-
-	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 )
 
-// Lister finds the entries of a folder on the disk. It follows no link inside the folder.
+// Errors for an entry with which a folder cannot be sent.
+var (
+	ErrLink    = errors.New("it is a symbolic link")
+	ErrPrivate = errors.New("it has your keys, your settings or your mail")
+)
+
+// Lister finds the entries of a folder on the disk.
 type Lister struct {
-	// Private has files and folders that are left out.
+	// Private has the files and folders that give ErrPrivate.
 	Private []fs.FileInfo
-	// LeftOut is called for each of those, and for each link, pipe, socket and device.
-	LeftOut func(path, why string)
+	// LeftOut is called for each pipe, socket and device.
+	LeftOut func(path string)
 
 	top     string
 	entries []Entry
 }
 
-// List returns the entries in sorted order. The error is ErrTooMany, ErrTooDeep, or an *fs.PathError with the path of an
-// entry. Each opened file is an io.ReaderAt, and fails with ErrChanged if it has changed since.
+// List returns the entries in sorted order, with the Open of FileAt. The error is ErrTooMany, ErrTooDeep, or an *fs.PathError
+// with the path of an entry.
 func (l Lister) List(top string) ([]Entry, error) {
 	l.top = top
 	err := l.addChildren("")
 	return l.entries, err
+}
+
+// IsPrivate reports whether a file or folder is one of Private.
+func (l Lister) IsPrivate(stat fs.FileInfo) bool {
+	return slices.ContainsFunc(l.Private, func(private fs.FileInfo) bool { return os.SameFile(private, stat) })
 }
 
 // onDisk does not clean the path, because "link/.." is not the folder with the link.
@@ -76,10 +84,14 @@ func (l *Lister) add(path string) error {
 	if err != nil {
 		return e.failure(err)
 	}
-	switch why := l.whyLeftOut(onDisk, stat); {
-	case why != "":
-		l.LeftOut(path, why)
+	switch kind := kindOf(onDisk, stat); {
+	case kind == fs.ModeSymlink:
+		return e.failure(ErrLink)
+	case kind != 0:
+		l.LeftOut(path)
 		return nil
+	case l.IsPrivate(stat):
+		return e.failure(ErrPrivate)
 	case len(l.entries) == MaxEntries:
 		return ErrTooMany
 	case levelsOf(path) > MaxLevels:
@@ -90,75 +102,21 @@ func (l *Lister) add(path string) error {
 		l.entries = append(l.entries, e)
 		return l.addChildren(path + "/")
 	}
-	e.Size, e.IsExecutable = stat.Size(), stat.Mode()&0o100 != 0
-	e.Open = func() (io.ReadCloser, error) { return openListed(onDisk, stat) }
+	e.Size, e.IsExecutable, e.Open = stat.Size(), stat.Mode()&0o100 != 0, FileAt(onDisk, stat)
 	l.entries = append(l.entries, e)
 	return nil
 }
 
-// whyLeftOut returns "" for a file or a folder that is packed.
-func (l *Lister) whyLeftOut(path string, stat fs.FileInfo) string {
-	kind := stat.Mode().Type() &^ fs.ModeDir
-	if kind == fs.ModeIrregular { // on Windows, this is a junction, or an ordinary file or folder such as OneDrive's
-		kind = fs.ModeSymlink
-		if _, err := os.Readlink(path); err != nil {
-			kind = 0
-		}
+// kindOf returns 0 for a plain file or a folder.
+func kindOf(path string, stat fs.FileInfo) fs.FileMode {
+	if kind := stat.Mode().Type() &^ fs.ModeDir; kind != fs.ModeIrregular {
+		return kind
 	}
-	switch {
-	case kind == fs.ModeSymlink:
-		return "it is a link"
-	case kind != 0:
-		return "it is a pipe, a socket or a device"
-	case slices.ContainsFunc(l.Private, func(private fs.FileInfo) bool { return os.SameFile(private, stat) }):
-		return "it has your keys or your mail"
+	if _, err := os.Readlink(path); err == nil { // on Windows, this is a junction, and else an ordinary file or folder such as OneDrive's
+		return fs.ModeSymlink
 	}
-	return ""
+	return 0
 }
-
-// listedFile is an open file that must stay as it was listed.
-type listedFile struct {
-	io.ReaderAt
-	io.Closer
-	file   *os.File
-	listed fs.FileInfo
-}
-
-// openListed refuses what has replaced the file, which may be a link to anywhere.
-func openListed(path string, listed fs.FileInfo) (io.ReadCloser, error) {
-	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe must not block
-	if err != nil {
-		return nil, err
-	}
-	r := listedFile{f, f, f, listed}
-	if err := r.check(); err != nil {
-		f.Close()
-		return nil, err
-	}
-	return r, nil
-}
-
-func (f listedFile) Read(p []byte) (int, error) {
-	n, err := f.file.Read(p)
-	if err == io.EOF {
-		err = cmp.Or(f.check(), err)
-	}
-	return n, err
-}
-
-func (f listedFile) check() error {
-	now, err := f.file.Stat()
-	if err != nil {
-		return err
-	}
-	if !os.SameFile(now, f.listed) || !now.ModTime().Equal(f.listed.ModTime()) {
-		return ErrChanged
-	}
-	return nil
-}
-
-// notOnWindows matches a path with a name that Windows forbids.
-var notOnWindows = lazy.Regexp(`(?i)[<>:"\\|?*]|[. ](/|$)|(^|/)(con|prn|aux|nul|(com|lpt)[1-9¹²³]|conin\$|conout\$)(/|$)`)
 
 // CheckPortable returns the reason why some or all readers do not unpack these entries, or nil.
 func CheckPortable(entries []Entry) (onSome error) {
@@ -172,12 +130,13 @@ func CheckPortable(entries []Entry) (onSome error) {
 		if directoryBytes += headerBytes + len(e.Path); directoryBytes > maxDirectoryBytes {
 			return errLargeDirectory
 		}
-		folded := strings.ToLower(norm.NFC.String(e.Path))
+		name := UnpackedName(e.Path)
+		folded := strings.ToLower(norm.NFC.String(name))
 		switch twin, hasTwin := seen[folded]; {
 		case onSome != nil:
 		case hasTwin:
-			onSome = fmt.Errorf("%q and %q are one name on macOS or Windows", twin, e.Path)
-		case notOnWindows().MatchString(e.Path):
+			onSome = fmt.Errorf("%q and %q are one name on some systems", twin, e.Path)
+		case isRefusedOnWindows(name):
 			onSome = fmt.Errorf("the name %q is forbidden on Windows", e.Path)
 		case len(path.Base(e.Path)) > maxNameBytes:
 			onSome = fmt.Errorf("the name %q is too long for Linux", e.Path)

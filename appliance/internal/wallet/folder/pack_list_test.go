@@ -1,31 +1,54 @@
 package folder
 
 import (
+	"archive/zip"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
-func TestAListedFileMustStayAsItIs(t *testing.T) {
-	for name, change := range map[string]func(path string) error{
-		"rewritten": func(path string) error { return os.Chtimes(path, time.Time{}, time.Unix(1e9, 0)) },
-		"longer":    func(path string) error { return os.WriteFile(path, []byte("abcd"), 0o600) },
-		"removed":   os.Remove,
+func TestAFileThatChangesGoesAsOneVersionOrNotAtAll(t *testing.T) {
+	for _, tt := range []struct {
+		name    string
+		opening int // the file changes before this one
+		content string
+		want    string // "" for ErrChanged
+	}{
+		{"rewritten after the listing", 1, "longer", "longer"},
+		{"cut after the listing", 1, "x", "x"},
+		{"a growing log", 2, "abcdef", "abc"},
+		{"touched", 2, "abc", "abc"},
+		{"rewritten", 2, "abX", ""},
+		{"rewritten and longer", 2, "Xbcdef", ""},
+		{"cut", 2, "ab", ""},
 	} {
 		top := t.TempDir()
-		path := filepath.Join(top, "a")
-		errWrite := os.WriteFile(path, []byte("abc"), 0o600)
+		errWrite := os.WriteFile(filepath.Join(top, "a"), []byte("abc"), 0o600)
 		entries, errList := Lister{}.List(top)
-		if err := errors.Join(errWrite, errList, Pack(t.Context(), io.Discard, entries), change(path)); err != nil {
+		if err := errors.Join(errWrite, errList); err != nil {
 			t.Fatal(err)
 		}
-		if err := Pack(t.Context(), io.Discard, entries); err == nil || !strings.HasPrefix(err.Error(), "reading a: ") {
-			t.Errorf("%s: got %v, want an error that names the file", name, err)
+		open, openings := entries[0].Open, 0
+		entries[0].Open = func() (io.ReadCloser, error) {
+			if openings++; openings == tt.opening {
+				os.WriteFile(filepath.Join(top, "a"), []byte(tt.content), 0o600)
+			}
+			return open()
+		}
+		var packed bytes.Buffer
+		var got []byte
+		err := Pack(t.Context(), &packed, entries)
+		if archive, _ := zip.NewReader(bytes.NewReader(packed.Bytes()), int64(packed.Len())); err == nil {
+			got, err = fs.ReadFile(archive, "a")
+		}
+		if string(got) != tt.want || errors.Is(err, ErrChanged) != (tt.want == "") {
+			t.Errorf("%s: got %q, %v; want %q", tt.name, got, err, tt.want)
 		}
 	}
 }
@@ -48,7 +71,7 @@ func TestListStopsAtTheLimits(t *testing.T) {
 func TestCheckPortable(t *testing.T) {
 	for names, want := range map[string]string{
 		"a,b/A,.git,console,Été 2026": "<nil>", "a,A": "one name", "é,e\u0301": "one name", "12:00": "Windows", "b/NUL": "Windows", "a.": "Windows",
-		strings.Repeat("é", 128): "too long", "a:b,Icon\r": "control character", strings.Repeat("a", maxDirectoryBytes): "12 MiB",
+		strings.Repeat("é", 128): "too long", "Icon\r": "<nil>", "a\r,a_": "one name", "aux.c": "Windows", "b/COM0": "Windows", "CONIN$": "Windows", strings.Repeat("a", maxDirectoryBytes): "12 MiB",
 	} {
 		var entries []Entry
 		for name := range strings.SplitSeq(names, ",") {

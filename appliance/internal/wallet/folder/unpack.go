@@ -9,13 +9,9 @@ import (
 	"io"
 	"io/fs"
 	"path"
-	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 	"time"
-
-	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 )
 
 // maxDirectoryBytes limits the central directory of a ZIP, which is read into memory.
@@ -36,7 +32,7 @@ func Entries(r io.ReaderAt, size int64) ([]Entry, error) {
 		return nil, err
 	}
 	guard.isDone = true
-	l, room := listing{index: map[string]int{}}, uint64(size)
+	l, room := listing{index: map[string]int{}, isTaken: map[string]bool{}}, uint64(size)
 	for _, f := range archive.File {
 		cost := max(f.UncompressedSize64, f.CompressedSize64) // entries that overlap may also cost time for no content
 		if cost > room {
@@ -59,10 +55,10 @@ func entryOf(f *zip.File) (Entry, error) {
 	if err := CheckName(e.Path); err != nil {
 		return e, err
 	}
-	if !isLocalName(e.Path) {
+	if runtime.GOOS == "windows" && isRefusedOnWindows(UnpackedName(e.Path)) {
 		return e, fmt.Errorf("this system does not allow the name %q", e.Path)
 	}
-	if noTime := time.Date(1980, 0, 0, 0, 0, 0, 0, time.UTC); !f.Modified.Equal(noTime) {
+	if dateZero := time.Date(1980, 0, 0, 0, 0, 0, 0, time.UTC); !f.Modified.Equal(dateZero) && !f.Modified.Equal(noTime) {
 		e.Modified = f.Modified
 	}
 	switch mode := f.Mode(); mode.Type() {
@@ -76,20 +72,11 @@ func entryOf(f *zip.File) (Entry, error) {
 	return e, nil
 }
 
-// isLocalName reports whether this system takes a path for an ordinary file of that name.
-func isLocalName(path string) bool {
-	if _, err := filepath.Localize(path); err != nil {
-		return false
-	}
-	return runtime.GOOS != "windows" || !slices.ContainsFunc(strings.Split(path, "/"), func(name string) bool {
-		return paths.IsWindowsDevice(name) || strings.TrimRight(name, ". ") != name || strings.ContainsAny(name, `<>"|?*`)
-	})
-}
-
 // listing collects entries, and the folders that they imply.
 type listing struct {
 	entries []Entry
-	index   map[string]int // of each path in entries
+	index   map[string]int  // of the entry for each path of the ZIP
+	isTaken map[string]bool // the paths of entries
 }
 
 func (l *listing) add(e Entry) error {
@@ -111,6 +98,10 @@ func (l *listing) add(e Entry) error {
 		return ErrTooMany
 	}
 	l.index[e.Path] = len(l.entries)
+	if e.Path = UnpackedName(e.Path); l.isTaken[e.Path] {
+		return fmt.Errorf("two of its names would become %q", e.Path)
+	}
+	l.isTaken[e.Path] = true
 	l.entries = append(l.entries, e)
 	return nil
 }

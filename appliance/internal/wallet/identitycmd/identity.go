@@ -89,10 +89,8 @@ func saveIdentity(i *identity.Identity, path string) error {
 	if err != nil {
 		return err
 	}
-	if path == "" {
-		if err := owned.MakeFolder(filepath.Dir(file)); err != nil {
-			return err
-		}
+	if err := owned.MakeFolder(filepath.Dir(file)); err != nil {
+		return err
 	}
 	if err := wallet.FinishSetAside(file); err != nil {
 		return err

@@ -24,6 +24,7 @@ func adviseOnOldAddresses(ctx context.Context, file, socks string) {
 	if err != nil || len(asides) == 0 {
 		return
 	}
+	adviseOnOwnContacts(asides, present.DID())
 	relays := wallet.RelaysOf(present)
 	if slices.ContainsFunc(asides, func(old wallet.OldIdentity) bool { return old.DID() != present.DID() && !isTrial(old.DID()) }) {
 		cli.Tell("your policy, your notification of new mail and your line in the relay's list of owners stay with the old address: set them again for the new one")
@@ -43,6 +44,17 @@ func adviseOnOldAddresses(ctx context.Context, file, socks string) {
 		if sending.HasOpenLetters(old.File) {
 			cli.Warn("messages of the old address are still in its outbox; if you move its files, only a command that names the moved identity with --identity sends them. "+
 				"To list them, run: holdmail outbox --identity %s", terminal.ShellWord(old.File))
+		}
+	}
+}
+
+// adviseOnOwnContacts names the contacts that have an old address of the owner, whose mail a plain read does not show.
+func adviseOnOwnContacts(asides []wallet.OldIdentity, present did.ID) {
+	list, _ := wallet.ContactsFlag{}.ReadContacts() // send and read report the error
+	for _, c := range list {
+		isOld := slices.ContainsFunc(asides, func(old wallet.OldIdentity) bool { return old.DID().Canonical() == c.DID.Canonical() })
+		if isOld && c.DID.Canonical() != present.Canonical() {
+			cli.Warn("the contact %s still has your old address; to change that, run: holdmail contact add --replace %s %s", c.Name, terminal.ShellWord(c.Name), present)
 		}
 	}
 }

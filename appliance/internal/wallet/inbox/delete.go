@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"slices"
@@ -19,13 +20,18 @@ import (
 // ErrNotDeleted explains ErrBusy to a user who wants to delete.
 var ErrNotDeleted = errors.New("nothing is deleted, because a read is still printing: stop it, and delete again")
 
-// LinksOf returns the argument of Claim for an entry, and whether its envelope opens.
-type LinksOf func(Entry) (files [][]didcrypt.PartLink, opens bool)
+// Letters opens the entries for Delete.
+type Letters interface {
+	// Links returns the argument of Claim, and whether the envelope opens.
+	Links(Entry) (files [][]didcrypt.PartLink, opens bool)
+	// SavedFiles returns the plain files in FilesOf that are still as they were saved.
+	SavedFiles(Entry) []fs.FileInfo
+}
 
-// Delete removes entries with their parts, their words in the index and their attachments in files/, and returns how many are gone.
+// Delete removes entries with their parts, their words in the index and their unchanged attachments in files/, and returns how many are gone.
 // A new entry first gets a number. The numbers are never used again, and a copy does not bring the entries back. Delete works on a
 // full disk. It returns ErrBusy if another process shows entries for long.
-func (in Inbox) Delete(ctx context.Context, entries []Entry, linksOf LinksOf) (deleted int, err error) {
+func (in Inbox) Delete(ctx context.Context, entries []Entry, letters Letters) (deleted int, err error) {
 	if len(entries) == 0 {
 		return 0, nil
 	}
@@ -46,23 +52,23 @@ func (in Inbox) Delete(ctx context.Context, entries []Entry, linksOf LinksOf) (d
 		ids[i] = e.ID
 	}
 	err = in.Unindex(ids, func() (err error) {
-		deleted, err = in.delete(ctx, entries, linksOf, checked)
+		deleted, err = in.delete(ctx, entries, letters, checked)
 		return err
 	})
 	return deleted, err
 }
 
 // delete is Delete for a caller that has the lock.
-func (in Inbox) delete(ctx context.Context, entries []Entry, linksOf LinksOf, checked checkedParts) (deleted int, err error) {
+func (in Inbox) delete(ctx context.Context, entries []Entry, letters Letters, checked checkedParts) (deleted int, err error) {
 	removeUnfinishedIn(in.path(filesFolder))
 	isChosen, gone, parts, claims := OneOf(entries), map[string]bool{}, partSet{}, in.Claims()
 	var whole []string
 	defer func() { in.note(wholeFile, whole...) }() // by then, a full disk has room
 	removeFiles := func(e Entry) error {
-		if err := in.removeFilesOf(e); err != nil {
+		if err := in.removeFilesOf(e, letters); err != nil {
 			return err
 		}
-		files, opens := linksOf(e)
+		files, opens := letters.Links(e)
 		held, err := claims.partsOrLoose(e, files)
 		if err != nil {
 			return err

@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
 
@@ -228,12 +229,18 @@ func wantHarmless(t *testing.T, content map[string]fs.FileInfo, packed []byte) {
 	}
 }
 
+// noLetters opens no envelope.
+type noLetters struct{}
+
+func (noLetters) Links(Entry) ([][]didcrypt.PartLink, bool) { return nil, false }
+func (noLetters) SavedFiles(Entry) []fs.FileInfo            { return nil }
+
 func TestOnlyTheUsersFilesInAFolderOutlastItsLetter(t *testing.T) {
 	in := Inbox(t.TempDir())
 	f := folderOf(in, "a", zipOf(t, "a", "b/c", "b/d", "e/f", "empty/"))
 	parent := in.FilesOf(f.Letter)
 	wantSavedAs(t, f, parent, "v1.2 (a)")
-	wallettest.WantError(t, in.removeFilesOf(f.Letter), "")
+	wallettest.WantError(t, in.removeFilesOf(f.Letter, noLetters{}), "")
 	wantBelow(t, in.path(filesFolder))
 
 	top := wantSavedAs(t, f, parent, "v1.2 (a)")
@@ -242,8 +249,8 @@ func TestOnlyTheUsersFilesInAFolderOutlastItsLetter(t *testing.T) {
 	}
 	wantSavedAs(t, f, parent, "v1.2 (a)-2")
 	for range 2 { // a second try has no inventory
-		wallettest.WantError(t, in.removeFilesOf(f.Letter), "")
-		wantBelow(t, parent, "v1.2 (a)", "v1.2 (a)/b", "v1.2 (a)/b/c", "v1.2 (a)/notes")
+		wallettest.WantError(t, in.removeFilesOf(f.Letter, noLetters{}), "")
+		wantBelow(t, parent, "attachment.txt", "v1.2 (a)", "v1.2 (a)/b", "v1.2 (a)/b/c", "v1.2 (a)/notes")
 		wallettest.WantError(t, os.RemoveAll(in.partsOf(f.Letter)), "")
 	}
 }

@@ -166,10 +166,10 @@ func TestDeleteReadsClaimedPartsBeforeItTakesTheLock(t *testing.T) {
 	}
 	places, errClaim := in.Claims().Claim(entries[0], links)
 	var errEmpty error
-	_, errDelete := in.Delete(t.Context(), entries, func(inbox.Entry) ([][]didcrypt.PartLink, bool) {
+	_, errDelete := in.Delete(t.Context(), entries, linksOf(func(inbox.Entry) ([][]didcrypt.PartLink, bool) {
 		errEmpty = os.Truncate(places[0][0], 0)
 		return links, true
-	})
+	}))
 	if err := errors.Join(errClaim, errEmpty, errDelete); err != nil || !paths.Exists(filepath.Join(string(in), "deleted-whole")) {
 		t.Errorf("the message is not noted as whole: %v", err)
 	}
@@ -189,7 +189,7 @@ func TestDeleteTellsTwoCopiesOfAPartApart(t *testing.T) {
 	save(t, in, parts[0])
 	places, errSecond := in.Claims().Claim(entries[1], links)
 	errDamage := os.Truncate(places[0][0], 10)
-	_, errDelete := in.Delete(t.Context(), entries, func(inbox.Entry) ([][]didcrypt.PartLink, bool) { return links, true })
+	_, errDelete := in.Delete(t.Context(), entries, linksOf(func(inbox.Entry) ([][]didcrypt.PartLink, bool) { return links, true }))
 	whole, errRead := os.ReadFile(filepath.Join(string(in), "deleted-whole"))
 	if err := errors.Join(errFirst, errKill, errSecond, errDamage, errDelete, errRead); err != nil || strings.TrimSpace(string(whole)) != entries[0].ID {
 		t.Errorf("noted as whole: %q, %v; want only %s", whole, err, entries[0].ID)
@@ -208,7 +208,7 @@ func TestAnInterruptedDeleteReadsNoMoreParts(t *testing.T) {
 				cancel()
 			}
 			return [][]didcrypt.PartLink{file.Parts()}, true
-		})
+		}))
 		if !errors.Is(errDelete, ctx.Err()) {
 			t.Errorf("Delete = %v, want %v", errDelete, ctx.Err())
 		}
@@ -238,4 +238,10 @@ func TestAnEntryWithoutAWholeArrivalHasTheTimeOfItsFile(t *testing.T) {
 	}
 }
 
-func noLinks(inbox.Entry) ([][]didcrypt.PartLink, bool) { return nil, true }
+// linksOf is an inbox.Letters without saved files.
+type linksOf func(inbox.Entry) ([][]didcrypt.PartLink, bool)
+
+func (f linksOf) Links(e inbox.Entry) ([][]didcrypt.PartLink, bool) { return f(e) }
+func (linksOf) SavedFiles(inbox.Entry) []fs.FileInfo { return nil }
+
+var noLinks = linksOf(func(inbox.Entry) ([][]didcrypt.PartLink, bool) { return nil, true })

@@ -28,11 +28,11 @@ func TestNoShardOutlastsADeletion(t *testing.T) {
 	keep()
 	in.Prune()
 	wantShard("at first", true)
-	_, err = in.Delete(t.Context(), seen, func(inbox.Entry) ([][]didcrypt.PartLink, bool) {
+	_, err = in.Delete(t.Context(), seen, linksOf(func(inbox.Entry) ([][]didcrypt.PartLink, bool) {
 		wantShard("before the envelope goes", false)
 		keep()
 		return nil, true
-	})
+	}))
 	if err != nil {
 		t.Fatal(err)
 	}

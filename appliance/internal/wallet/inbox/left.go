@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/storage/filelock"
@@ -33,7 +34,15 @@ type LeftPart struct {
 	Bytes    int64     `json:"bytes"`
 	Received time.Time `json:"received"` // by the relay's clock
 	Fetched  time.Time `json:"fetched"`
+
+	// These are set if it is no part, but a stranger's message for which the disk had no room.
+	IsDeclined bool   `json:"declined,omitempty"`
+	Sender     string `json:"sender,omitempty"` // from SenderKey; it may be only claimed
+	IsProved   bool   `json:"proved,omitempty"`
 }
+
+// SenderKey stands for a DID in little room.
+func SenderKey(id did.ID) string { return keyOf(string(id.Canonical())) }
 
 // LeftIn returns what KeepLeft has saved for a mailbox, which may have any name. A damaged file counts as missing.
 func (in Inbox) LeftIn(mailbox string) (left Left) {

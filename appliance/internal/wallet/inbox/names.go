@@ -111,7 +111,7 @@ func formerNamesake(wanted string, n int) string {
 }
 
 // windowsStem changes the stem of a harmless name if Windows would take the name for a device, or for the file with which
-// Explorer changes a folder. harmless has replaced the $ of CONIN$, the ~ of a short name and the colon of a stream.
+// Explorer changes a folder. harmless has replaced the ~ of a short name and the colon of a stream.
 func windowsStem(stem, extension string) string {
 	if extension == "" {
 		stem = strings.TrimRight(stem, ".") // a long name may have been cut there

@@ -3,6 +3,7 @@ package inbox
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"io/fs"
 	"os"
 	"path"
@@ -10,21 +11,22 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
-	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 )
 
-// removeFilesOf removes the attachments of an entry. Inside a folder, the files that the user has changed or added stay.
-func (in Inbox) removeFilesOf(e Entry) error {
+// removeFilesOf removes the attachments of an entry. The files that the user has changed or added stay.
+func (in Inbox) removeFilesOf(e Entry, letters Letters) error {
 	top := in.FilesOf(e)
 	if stat, err := os.Lstat(top); err != nil || !stat.IsDir() {
 		return owned.RemoveAll(top)
 	}
+	removeUnfinishedIn(top)
 	root, err := os.OpenRoot(top)
 	if err != nil {
 		return err
 	}
-	names, _ := received{root, in.inventoriesOf(e), make([]byte, copyBytes)}.removable(".")
+	names, _ := received{root, letters.SavedFiles(e), in.inventoriesOf(e), make([]byte, copyBytes)}.removable(".")
 	root.Close()
 	for _, name := range names {
 		err = cmp.Or(err, owned.RemoveAll(filepath.Join(top, name)))
@@ -32,11 +34,20 @@ func (in Inbox) removeFilesOf(e Entry) error {
 	return err
 }
 
-// TellOfKeptFiles names the folders in which the user's files have stayed after Delete.
+// TellOfKeptFiles names the files and folders that have stayed after Delete.
 func (in Inbox) TellOfKeptFiles(deleted []Entry, tell func(format string, args ...any)) {
+	const maxNames = 10
 	for _, e := range deleted {
-		if paths.IsTaken(in.FilesOf(e)) {
-			tell("the files that you have changed or added stay in %s", in.FilesOf(e))
+		kept, _ := os.ReadDir(in.FilesOf(e))
+		var names []string
+		for _, f := range kept[:min(len(kept), maxNames)] {
+			names = append(names, displayname.Quote(f.Name()))
+		}
+		if len(kept) > maxNames {
+			names = append(names, fmt.Sprint("and ", len(kept)-maxNames, " more"))
+		}
+		if len(kept) > 0 {
+			tell("the files that you may have changed or added stay in %s: %s", in.FilesOf(e), strings.Join(names, ", "))
 		}
 	}
 }
@@ -58,7 +69,8 @@ func (in Inbox) inventoriesOf(letter Entry) (all []inventory) {
 
 // received tells the attachments of a letter from the user's own files.
 type received struct {
-	root        *os.Root // the folder of FilesOf
+	root        *os.Root      // the folder of FilesOf
+	files       []fs.FileInfo // from Letters.SavedFiles
 	inventories []inventory
 	buffer      []byte
 }
@@ -77,7 +89,7 @@ func (r received) removable(folder string) (names []string, isAll bool) {
 		case child.IsDir():
 			below, isAllBelow := r.removable(name)
 			names, isAll = append(names, below...), isAll && isAllBelow
-		case folder == "." || r.isUnchanged(name, child):
+		case r.isUnchanged(name, child):
 			names = append(names, name)
 		case !strings.HasSuffix(name, ":Zone.Identifier"): // Wine lists the mark of a download as a file
 			isAll = false
@@ -89,9 +101,13 @@ func (r received) removable(folder string) (names []string, isAll bool) {
 	return names, false
 }
 
-// isUnchanged reports whether a file inside a folder is as it was unpacked.
+// isUnchanged reports whether a file is as it was saved or unpacked.
 func (r received) isUnchanged(name string, file fs.DirEntry) bool {
-	_, inside, _ := strings.Cut(name, "/")
+	_, inside, isUnpacked := strings.Cut(name, "/")
+	if !isUnpacked {
+		now, _ := file.Info()
+		return slices.ContainsFunc(r.files, func(saved fs.FileInfo) bool { return os.SameFile(saved, now) && saved.ModTime().Equal(now.ModTime()) })
+	}
 	return file.Type().IsRegular() && slices.ContainsFunc(r.inventories, func(v inventory) bool {
 		want, isKnown := v[keyOf(inside)]
 		if !isKnown {

@@ -31,7 +31,9 @@ type Store struct {
 	// Guard runs each write to the inbox, or refuses it with an error.
 	Guard func(write func() error) error
 	// TakesPart, unless it is nil, reports whether a part that the inbox lacks is to be saved.
-	TakesPart func(id string) bool
+	TakesPart func(id string, bytes int) bool
+	// TakesMessage is like TakesPart for any other envelope. Add returns ErrDeclined if it reports false.
+	TakesMessage func(Entry, client.Message) bool
 
 	inbox   Inbox
 	shown   record          // as it was at the first message
@@ -51,15 +53,30 @@ type Store struct {
 	hasNewParts bool
 }
 
+// ErrDeclined means that TakesMessage has kept an envelope from being saved.
+var ErrDeclined = errors.New("the message is not saved")
+
+// Fits reports whether the disk has room for a stranger's envelope, after those that are not written yet.
+func (s *Store) Fits(envelopeBytes int) bool {
+	cost := CostOf(int64(envelopeBytes))
+	for _, p := range s.batch {
+		cost += int64(len(p.envelope)) + FileOverhead
+	}
+	return cost <= RoomAt(string(s.inbox)).Spare
+}
+
 // Used reports whether the Store has saved an envelope that the inbox did not have.
 func (s *Store) Used() bool { return s.used }
+
+// MarkUsed makes Used report true, for a pickup that has got further without saving.
+func (s *Store) MarkUsed() { s.used = true }
 
 // HasNewParts reports whether the Store has saved a part that the inbox did not have.
 func (s *Store) HasNewParts() bool { return s.hasNewParts }
 
 // Reset prepares the Store for another pickup, also after a failure. Used and HasNewParts keep their results.
 func (s *Store) Reset() {
-	*s = Store{Guard: s.Guard, TakesPart: s.TakesPart, inbox: s.inbox, used: s.used, hasNewParts: s.hasNewParts}
+	*s = Store{Guard: s.Guard, TakesPart: s.TakesPart, TakesMessage: s.TakesMessage, inbox: s.inbox, used: s.used, hasNewParts: s.hasNewParts}
 }
 
 // IsPart reports whether an entry of Add is a part.
@@ -99,7 +116,7 @@ func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
 		}
 		if s.inbox.IsLoose(e.ID) {
 			s.Guard(func() error { return os.Chtimes(s.inbox.path(partsFolder, e.ID), time.Now(), time.Now()) }) // after a failure, its week goes on
-		} else if s.TakesPart != nil && !s.TakesPart(e.ID) {
+		} else if s.TakesPart != nil && !s.TakesPart(e.ID, len(m.Envelope)) {
 			return e, false, nil
 		}
 		folder, arrival = s.inbox.PartsFolder(), func(client.Message) time.Time { return time.Now() }
@@ -111,6 +128,9 @@ func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
 	s.unsure = true // also if another process has written the file
 	if stat, err := os.Lstat(filepath.Join(folder, e.ID)); err == nil && stat.Mode().IsRegular() && stat.Size() == int64(len(m.Envelope)) {
 		return e, false, nil
+	}
+	if !isPart && s.TakesMessage != nil && !s.TakesMessage(e, m) {
+		return e, false, ErrDeclined
 	}
 	s.added[e.ID] = true
 	s.used, s.hasNewParts = true, s.hasNewParts || isPart

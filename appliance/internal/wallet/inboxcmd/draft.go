@@ -44,6 +44,7 @@ type draftEntry struct {
 	Path     string      `json:"path"`
 	IsFolder bool        `json:"isFolder"`
 	Bytes    uint        `json:"bytes"`
+	Checksum uint32      `json:"checksum"` // CRC-32
 	Modified browserTime `json:"modified"`
 }
 
@@ -105,6 +106,7 @@ func (f draftFolder) entries(contents io.Reader) (entries []folder.Entry, err er
 		entry := folder.Entry{Path: e.Path, Modified: e.Modified.time(), IsFolder: e.IsFolder}
 		if !e.IsFolder {
 			entry.Size, entry.Open = next(contents, e.Bytes)
+			entry.Checksum = &e.Checksum
 		}
 		entries = append(entries, entry)
 	}

@@ -4,6 +4,7 @@ import (
 	"archive/zip"
 	"bytes"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"math"
 	"os"
@@ -20,8 +21,9 @@ func TestFilesAndFoldersArriveWithTheirTimes(t *testing.T) {
 	o := newOwner(t)
 	ben := o.meet("ben")
 	const then = 1_600_000_001_999
+	sum := func(content string) uint32 { return crc32.ChecksumIEEE([]byte(content)) }
 	d := draft{Contact: "ben", Files: []draftFile{{"dated", 1, then}, {"undated", 1, 0}}, Folders: []draftFolder{
-		{"Été", then, []draftEntry{{"z", false, 2, then}, {"sub", true, 4096, then}, {"sub/empty", false, 0, then}, {"a", false, 3, then}}},
+		{"Été", then, []draftEntry{{"z", false, 2, sum("zz"), then}, {"sub", true, 4096, 0, then}, {"sub/empty", false, 0, 0, then}, {"a", false, 3, sum("aaa"), then}}},
 		{Name: "void"},
 	}}
 	token := wallettest.Ask[ticket](t, o.page, "prepare", d).Token
@@ -53,7 +55,6 @@ func TestAnUnfitFolderIsRefusedBeforeAnyFileMoves(t *testing.T) {
 	for reason, entries := range map[string][]draftEntry{
 		`"../a" is not a path inside`: {{Path: "../a"}},
 		`"/a" is not a path inside`:   {{Path: "/a"}},
-		"control character":           {{Path: "a\nb"}},
 		`"a" twice`:                   {{Path: "a"}, {Path: "a", IsFolder: true}},
 		`lacks the folder of "a/b"`:   {{Path: "a"}, {Path: "a/b"}},
 		"32 levels":                   {{Path: strings.Repeat("a/", folder.MaxLevels) + "a"}},

@@ -65,7 +65,7 @@ func scriptType(t reflect.Type) string {
 	switch t.Kind() {
 	case reflect.Bool:
 		return "boolean"
-	case reflect.Int, reflect.Int64, reflect.Uint:
+	case reflect.Int, reflect.Int64, reflect.Uint, reflect.Uint32:
 		return "number"
 	case reflect.Slice:
 		return scriptType(t.Elem()) + "[]"

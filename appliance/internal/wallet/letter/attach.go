@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"syscall"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
@@ -45,7 +46,7 @@ func (o *Opener) attach(l *Letter, e inbox.Entry, attachments []didcrypt.Attachm
 		}
 	}
 	omitted := l.Omitted
-	err := o.saveEach(l, e, attachments, parts, saves)
+	err := o.saveEach(l, e, attachments, parts, saves, wasUnsaved)
 	switch {
 	case err != nil || isPostponed:
 		return o.markUnsaved(l, e, err)
@@ -79,12 +80,16 @@ func (o *Opener) lacksFurtherFile(l *Letter, e inbox.Entry, attachments []didcry
 func (o *Opener) folderOf(e inbox.Entry) string { return cmp.Or(o.Folder, o.Inbox.FilesOf(e)) }
 
 // saveEach is attach for attachments within maxFiles.
-func (o *Opener) saveEach(l *Letter, e inbox.Entry, attachments []didcrypt.Attachment, parts map[int]*Parts, saves bool) (first error) {
+func (o *Opener) saveEach(l *Letter, e inbox.Entry, attachments []didcrypt.Attachment, parts map[int]*Parts, saves, isRetry bool) (first error) {
 	isCounted := !o.AllFiles && !o.InMemory && l.Contact == ""
 	folder := o.folderOf(e)
 	for i, a := range attachments {
 		listed, c := o.describe(l, e, i, a, parts[i])
-		if c != nil && !o.InMemory && (isCounted || !saves) {
+		var errRoom error
+		if c != nil && !o.InMemory && !o.AllFiles && (isCounted || isRetry) {
+			errRoom = checkRoom(folder, listed.Bytes, isCounted)
+		}
+		if c != nil && !o.InMemory && (isCounted || !saves || errRoom != nil) {
 			listed.Path = c.Find(folder)
 		}
 		switch {
@@ -93,6 +98,8 @@ func (o *Opener) saveEach(l *Letter, e inbox.Entry, attachments []didcrypt.Attac
 			listed.Content, listed.Parts = a.Content, parts[i]
 		case !saves:
 			listed.Error = fmt.Sprintf(`"holdmail read %d" saves it`, e.Number)
+		case errRoom != nil:
+			listed.Error, first = errRoom.Error(), cmp.Or(first, errRoom)
 		case isCounted && !o.countFile():
 			l.Omitted++
 			continue
@@ -113,6 +120,17 @@ func (o *Opener) saveEach(l *Letter, e inbox.Entry, attachments []didcrypt.Attac
 		l.Attachments = append(l.Attachments, listed)
 	}
 	return first
+}
+
+// checkRoom keeps a stranger's file out of the reserve, and a retry from filling the disk in vain.
+func checkRoom(folder string, bytes int64, isOfStranger bool) error {
+	switch room := inbox.RoomAt(folder); {
+	case bytes > room.Free:
+		return syscall.ENOSPC
+	case isOfStranger && bytes+inbox.FileOverhead > room.Spare:
+		return errors.New("the last of the disk's room is kept for contacts")
+	}
+	return nil
 }
 
 // describe lists an attachment, and returns its content if that can be saved. parts is nil unless it has come in parts.

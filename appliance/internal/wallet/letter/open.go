@@ -41,7 +41,7 @@ type Opener struct {
 	// OfArchive means that the mail is fetched from an archive, which may lack parts that the mailbox has.
 	OfArchive bool
 	// Lacks is like inbox.Claims.Lacks.
-	Lacks func(letter inbox.Entry, part string)
+	Lacks func(letter inbox.Entry, isOfContact bool, part string)
 
 	ofStrangers int // files in the hour from countedFrom
 	countedFrom time.Time
@@ -85,7 +85,7 @@ func (o *Opener) save(e inbox.Entry, r reading) (Letter, error) {
 	if o.InMemory && !r.Proved {
 		r.Name = r.opened.Message.Name()
 	}
-	parts, errParts := o.claim(e, r.opened.Message.Attachments)
+	parts, errParts := o.claim(e, r)
 	// The keys of a sender are looked up only until the message has opened.
 	saves := !o.OnlyFirst || e.IsNew() || len(r.lookedUp) > 0 || o.Inbox.Has(e, inbox.Retry)
 	errKeys := o.keepSenders(e, r.lookedUp)
@@ -125,6 +125,16 @@ func (o *Opener) IsBasic(e inbox.Entry, envelope []byte) (bool, error) {
 	}
 	o.keepSenders(e, lookedUp) // after a failure, Open tries again and reports it
 	return opened.Message.Type == didcrypt.BasicType, nil
+}
+
+// SenderOf returns a letter with only the sender of an envelope that is not saved, or with the reason why it does not open.
+func (o *Opener) SenderOf(e inbox.Entry, envelope []byte) (l Letter) {
+	opened, _, err := o.decrypt(e, envelope)
+	if err != nil {
+		return unopened(e, err)
+	}
+	o.setSender(&l, opened)
+	return l
 }
 
 // decrypt opens the envelope of an entry. It also returns the senders for which it has needed Lookup.

@@ -1,7 +1,6 @@
 package letter
 
 import (
-	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -114,14 +113,16 @@ func (o *Opener) PartsIn(e inbox.Entry, envelope []byte) []string {
 }
 
 // claim has a letter claim its parts. It returns the parts of the attachments that have some, by their index.
-func (o *Opener) claim(e inbox.Entry, attachments []didcrypt.Attachment) (map[int]*Parts, error) {
-	files := linksIn(attachments)
+func (o *Opener) claim(e inbox.Entry, r reading) (map[int]*Parts, error) {
+	files := linksIn(r.opened.Message.Attachments)
 	if files == nil {
 		return nil, nil
 	}
 	if o.claims == nil {
 		o.claims = o.Inbox.Claims()
-		o.claims.Lacks = o.Lacks
+	}
+	if o.Lacks != nil {
+		o.claims.Lacks = func(letter inbox.Entry, part string) { o.Lacks(letter, r.Contact != "", part) }
 	}
 	places, err := o.claims.Claim(e, files)
 	parts := map[int]*Parts{}
@@ -139,14 +140,6 @@ func (o *Opener) Claim(e inbox.Entry) (isLinkless bool, err error) {
 	if _, onDisk := errors.AsType[*fs.PathError](r.Cause); onDisk && !errors.Is(r.Cause, fs.ErrNotExist) {
 		return false, r.Cause
 	}
-	parts, err := o.claim(e, r.opened.Message.Attachments)
+	parts, err := o.claim(e, r)
 	return parts == nil && r.Cause == nil, err
-}
-
-// Delete is Inbox.Delete with the parts that the letters link to.
-func (o *Opener) Delete(ctx context.Context, entries []inbox.Entry) (deleted int, err error) {
-	return o.Inbox.Delete(ctx, entries, func(e inbox.Entry) ([][]didcrypt.PartLink, bool) {
-		r := o.skim(e)
-		return linksIn(r.opened.Message.Attachments), r.opens() // the parts of a letter that does not open expire as loose parts
-	})
 }

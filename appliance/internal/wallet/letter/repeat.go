@@ -52,7 +52,7 @@ type joined struct {
 
 func (o *Opener) contentOf(e inbox.Entry) joined {
 	r := o.skim(e)
-	parts, _ := o.claim(e, r.opened.Message.Attachments) // after an error, some are missing
+	parts, _ := o.claim(e, r) // after an error, some are missing
 	c := joined{r.opens(), map[int][sha256.Size]byte{}}
 	for i, p := range parts {
 		hash := sha256.New()

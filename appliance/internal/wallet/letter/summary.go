@@ -34,7 +34,7 @@ func (o *Opener) ForMarking(e inbox.Entry) (Letter, error) {
 	}
 	envelope.Close()
 	r := o.skim(e)
-	_, errParts := o.claim(e, r.opened.Message.Attachments)
+	_, errParts := o.claim(e, r)
 	return r.Letter, cmp.Or(errParts, o.keepSenders(e, r.lookedUp))
 }
 

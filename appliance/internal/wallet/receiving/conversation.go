@@ -75,7 +75,7 @@ func (r Reading) showConversation(ctx context.Context, owner *identity.Identity,
 	v.remarks = p.earlierParts(c.account, v.opener.Contacts, r.With)
 	if r.Follow {
 		c.headStart = conversationHeadStart
-		return c.follow(ctx, v.isDue, func() error { return v.follow(ctx) })
+		return v.followSaving(ctx, c, func(id string) bool { return v.printed[id] }, v.isDue, func() error { return v.follow(ctx) })
 	}
 	var unfetched error // A relay that fails holds up no mail that is saved.
 	if !r.Offline {

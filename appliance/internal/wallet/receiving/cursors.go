@@ -3,6 +3,8 @@ package receiving
 import (
 	"sync"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
 )
 
 // cursorLifetime is how long fetches begin at a cursor, before one reads the whole mailbox again. A relay that was restored
@@ -15,6 +17,8 @@ type cursor struct {
 	since time.Time // when the last fetch from the start began
 	// isUnmarked means that the relay has not been told yet that the parts before the cursor are saved.
 	isUnmarked bool
+	// unsaved is what is left before the cursor, if the disk had no room for that list.
+	unsaved *inbox.Left
 }
 
 // cursors has a cursor for each mailbox. A nil one remembers nothing.

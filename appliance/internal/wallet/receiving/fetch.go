@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"sync"
 	"time"
 
@@ -191,10 +192,9 @@ func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox
 	mailbox := c.sourceAt(relay)
 	from := c.cursors.take(mailbox, wait > 0 || c.peek != nil, time.Now())
 	s := c.newSorter(c.guarded(store), relay)
-	s.visit.isUnmarked = from.isUnmarked
-	err := s.visit.run(ctx, mailbox, from.after, wait)
+	next, err := s.visit.run(ctx, mailbox, from, wait)
 	if err == nil || errors.Is(err, errNoRoom) {
-		c.cursors.put(mailbox, cursor{s.after, from.since, s.visit.isUnmarked})
+		c.cursors.put(mailbox, next)
 	} else if ctx.Err() != nil { // the relay has not failed, so a page that is visible again downloads nothing twice
 		c.cursors.put(mailbox, from)
 	}
@@ -217,7 +217,9 @@ func (c collector) fetch(ctx context.Context, relay *client.Client, store *inbox
 func (c collector) fetchAnswers(ctx context.Context, relay client.Client, s *sorter, wait time.Duration) error {
 	relay.Archive = c.flags.Archive
 	// The owner is warned if a wallet does not fetch its mail. The visit marks parts as read, without a second download.
-	relay.Peek = isOfWallet(c.owner) || !(c.flags.Keep || c.flags.Archive)
+	// Mail that was declined must count as a loss if it expires.
+	relay.Peek = isOfWallet(c.owner) || !(c.flags.Keep || c.flags.Archive) || slices.ContainsFunc(s.visit.left.Parts, isDeclined)
+	s.caller = &relay
 	// A page announces raw parts when it comes into sight. While it waits, an older reader that takes the mail has the last word.
 	relay.Bystander = c.peek != nil && wait > 0
 	for room := int64(maxAnswers * usualAnswerBytes); ; wait = 0 {

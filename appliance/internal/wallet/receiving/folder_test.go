@@ -3,10 +3,15 @@ package receiving
 import (
 	"archive/zip"
 	"bytes"
+	"fmt"
+	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
 
@@ -67,4 +72,27 @@ func TestALatePartCompletesAFolder(t *testing.T) {
 	r.save(parts[0])
 	r.read(t, "")
 	r.wantNames(t, "files/1/trip/a", 1)
+}
+
+func TestDeleteRemovesOnlyTheFilesThatAreAsTheyWereSaved(t *testing.T) {
+	r := newReader(t)
+	parts, large := r.upload()
+	otherParts, other := r.upload()
+	small := func(name string) didcrypt.Attachment {
+		return didcrypt.Attachment{Filename: name, Content: []byte("text")}
+	}
+	r.save(append(slices.Concat(parts, otherParts), r.letterWith(large, other, small("edited"), small("same"), small("renamed")))...)
+	r.read(t, "")
+	r.put("files/1/edited", []byte("TEXT"))
+	r.put("files/1/own", nil)
+	must(t, os.Rename(r.files("files/1/renamed")[0], r.files("files/1")[0]+"/kept"))
+	r.put("files/1/scan.pdf", []byte(strings.ToUpper(scan)))
+	r.read(t, "1") // this saves the three again
+	entries, err := inbox.Inbox(r.mail()).Seen()
+	must(t, err)
+	r.delete(t, 1)
+	var said string
+	inbox.Inbox(r.mail()).TellOfKeptFiles(entries, func(format string, args ...any) { said = fmt.Sprintf(format, args...) })
+	wallettest.WantSaid(t, said, `: "edited", "kept", "own", "scan.pdf"`)
+	r.wantNames(t, "files/1/*", 4)
 }

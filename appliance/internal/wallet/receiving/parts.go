@@ -26,18 +26,26 @@ const (
 	maxLooseRoom = 8 << 30
 )
 
+// claimant is a letter that lacks a part.
+type claimant struct {
+	id          string
+	isOfContact bool
+}
+
 // gatherer brings loose parts to their letters, and removes those that stay without one. It is safe for concurrent use.
 type gatherer struct {
 	account
 
-	refusals sync.Map    // maps the URL of each relay to the time at which it has last refused mail for lack of room
+	refusals sync.Map // maps the URL of each relay to the time at which it has last refused mail for lack of room
+	declines declines
 	hasTold  atomic.Bool // the user was told of loose parts, and there have been some ever since
 
-	mu        sync.Mutex // guards the rest, for the length of a call of gather or review
-	files     paths.Watch
-	linkless  map[string]bool // the ids of the entries that link to no part
-	dropped   time.Time       // when review has last dropped parts, or zero
-	hasWarned bool            // the user was warned of the present failure
+	mu             sync.Mutex // guards the rest, for the length of a call of gather or review
+	files          paths.Watch
+	linkless       map[string]bool // the ids of the entries that link to no part
+	dropped        time.Time       // when review has last dropped parts, or zero
+	toldOfDeclines time.Time
+	hasWarned      bool // the user was warned of the present failure
 }
 
 // gather lets the letters claim the loose parts. Unless the read is offline, it then removes the parts that have waited too
@@ -46,6 +54,7 @@ type gatherer struct {
 func (g *gatherer) gather(ctx context.Context, drained time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	defer g.tellOfDeclined()
 	if g.flags.Archive || g.flags.Keep || g.hasFixedRelays() { // the letter may be where this read does not take it from
 		drained = time.Time{}
 	}
@@ -83,7 +92,7 @@ func (g *gatherer) sortLoose(ctx context.Context, drained time.Time) error {
 // review is like gather during a fetch. Above the bound, or if the disk is full, it removes the parts that are a week old,
 // and then those that are atRelay. It reports whether it has removed any. For each part in lacking, it enters the letter
 // that lacks it. A later gather warns of failures.
-func (g *gatherer) review(ctx context.Context, atRelay map[string]bool, lacking map[string]string, isFull bool) (hasFreed bool) {
+func (g *gatherer) review(ctx context.Context, atRelay map[string]bool, lacking map[string]claimant, isFull bool) (hasFreed bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.withInbox(func() error {
@@ -138,13 +147,10 @@ func (g *gatherer) admit(parts []inbox.LeftPart) map[string]bool {
 	}
 	loose, _ := g.inbox.Loose() // gather warns of the error
 	files, bytes := len(loose), loose.Bytes()
-	room := g.roomFor(loose)
-	if free, isLimited, _ := boltfile.FreeAt(string(g.inbox)); isLimited {
-		room = min(room, bytes+free/2)
-	}
+	room := min(g.roomFor(loose), bytes+inbox.RoomAt(string(g.inbox)).Spare/2)
 	ids := map[string]bool{}
 	for _, p := range parts {
-		if files, bytes = files+1, bytes+p.Bytes; !exceeds(files, bytes, room) {
+		if files, bytes = files+1, bytes+p.Bytes+inbox.FileOverhead; !exceeds(files, bytes, room) {
 			ids[p.ID] = true
 		}
 	}
@@ -164,11 +170,11 @@ func (g *gatherer) lastRefusal(relay *client.Client) time.Time {
 
 // offer lets the new letters claim, and then the earlier ones that seen returns. It returns the parts that stay loose, also
 // with an error. lacking is the argument of review, or nil.
-func (g *gatherer) offer(ctx context.Context, loose inbox.LooseParts, seen func() ([]inbox.Entry, error), lacking map[string]string) (inbox.LooseParts, error) {
+func (g *gatherer) offer(ctx context.Context, loose inbox.LooseParts, seen func() ([]inbox.Entry, error), lacking map[string]claimant) (inbox.LooseParts, error) {
 	opener := g.offlineOpener()
-	opener.Lacks = func(letter inbox.Entry, part string) {
+	opener.Lacks = func(letter inbox.Entry, isOfContact bool, part string) {
 		if _, isAsked := lacking[part]; isAsked {
-			lacking[part] = letter.ID
+			lacking[part] = claimant{letter.ID, isOfContact}
 		}
 	}
 	err := g.claimAll(ctx, opener, seen)

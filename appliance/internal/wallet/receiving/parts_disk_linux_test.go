@@ -51,9 +51,8 @@ func TestOnAFullDiskATextPassesThePartsBeforeIt(t *testing.T) {
 		relay.deposit(append(parts, r.text("hello"))...)
 		r.wantFetched(t, "", "#1")
 		relay.deposit(letter, r.letterWith(file))
-		var err error
-		stdout, _ := wallettest.Printed(t, func() error { err = r.command(t, "--json").print(t.Context()); return nil })
-		wallettest.WantError(t, err, "parts of a file stay at the relay, because there is no space left")
+		stdout, stderr := r.fetch(t, "--json")
+		wallettest.WantSaid(t, stderr, "messages that come once you make room: 1")
 		if got, want := filesIn(t, stdout), "#2 it is incomplete, with 4 of 4 parts missing #3 "+scan; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
@@ -72,7 +71,7 @@ func TestPartsThatWereLeftEarlierMakeRoomForAText(t *testing.T) {
 	relay.deposit(parts...)
 	r.wantFetched(t, "", "")
 	disktest.Fill(t, r.mail())
-	relay.deposit(r.text("hello"))
+	relay.deposit(string(r.seal(r.meet("ann"), "hello")))
 	r.wantFetched(t, "", "#1")
 }
 

@@ -65,6 +65,8 @@ func (r *reader) saveAsMessages(first int, envelopes ...string) {
 			r.put("new/"+id, []byte(envelope))
 		} else {
 			r.put(fmt.Sprintf("seen/%06d-%s", first+i, id), []byte(envelope))
+		}
+		if first > 0 && didcrypt.IsPart(strings.NewReader(envelope)) {
 			r.put(fmt.Sprintf("files/%d/piece", first+i), nil)
 		}
 	}

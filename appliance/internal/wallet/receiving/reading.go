@@ -91,7 +91,7 @@ func (r Reading) Show(ctx context.Context, screen Screen) error {
 	if len(r.Numbers) == 0 {
 		if err := c.withInbox(func() error {
 			d.markUnjoined()
-			return d.saveUnsaved(ctx)
+			return d.saveUnsaved(ctx, folder.UnsavedIDs(), r.Notify.Warn)
 		}); err != nil {
 			return err
 		}
@@ -106,7 +106,7 @@ func (r Reading) Show(ctx context.Context, screen Screen) error {
 		if err := d.showEarlier(ctx); err != nil {
 			return err
 		}
-		return c.follow(ctx, f.isDue, func() error { return f.show(ctx) })
+		return d.followSaving(ctx, c, func(string) bool { return true }, f.isDue, func() error { return f.show(ctx) })
 	default:
 		err = d.readOnce(ctx, c)
 	}

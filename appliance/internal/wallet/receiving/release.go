@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
@@ -19,12 +18,14 @@ const (
 	minPartBytes = 4 << 10
 )
 
-// errNoRoom means that a fetch has saved all mail, except for parts that a letter lacks.
+// errNoRoom means that a fetch has saved all mail, except for parts that a contact's letter lacks.
 var errNoRoom = errors.New("parts of a file stay at the relay, because there is no space left for them")
 
-// settle fetches the parts that letters lack, and removes those that need not stay at the relay.
+// settle fetches the parts that letters lack and the declined messages, as far as they fit. It removes the parts that need
+// not stay at the relay.
 func (v *visit) settle(ctx context.Context) error {
-	if v.wanted = v.lackingThatFit(); len(v.wanted) > 0 {
+	v.wanted = v.lackingThatFit()
+	if v.wantDeclined(); len(v.wanted) > 0 {
 		if err := v.fetchMail(ctx, "", 0); err != nil {
 			return err
 		}
@@ -32,28 +33,44 @@ func (v *visit) settle(ctx context.Context) error {
 	if err := v.release(ctx); err != nil {
 		return err
 	}
+	var err error
 	fitting := v.lackingThatFit()
-	hasNoRoom := func(p inbox.LeftPart) bool { return v.lacking[p.ID] != "" && (v.isFull || !fitting[p.ID]) }
-	if slices.ContainsFunc(v.left.Parts, hasNoRoom) {
-		return fmt.Errorf("%w in %s", errNoRoom, v.inbox)
+	for _, p := range v.left.Parts {
+		switch letter := v.lacking[p.ID]; {
+		case p.IsDeclined:
+			v.waiting[p.ID] = true
+		case letter.id == "", fitting[p.ID] && !v.isFull:
+		case letter.isOfContact:
+			err = fmt.Errorf("%w in %s", errNoRoom, v.inbox)
+		default:
+			v.waiting[letter.id] = true
+		}
 	}
-	return nil
+	return err
 }
 
 // lackingThatFit returns the lacking parts of the letters for which the disk has room.
 func (v *visit) lackingThatFit() map[string]bool {
-	needs, isCounted := map[string]int64{}, map[string]bool{}
+	needs, isCounted := map[claimant]int64{}, map[string]bool{}
 	for _, p := range v.left.Parts {
-		if letter := v.lacking[p.ID]; letter != "" && !isCounted[p.ID] {
-			needs[letter] += p.Bytes
+		letter, bytes := v.lacking[p.ID], p.Bytes
+		if !letter.isOfContact {
+			bytes = inbox.CostOf(bytes)
+		}
+		if letter.id != "" && !isCounted[p.ID] {
+			needs[letter] += bytes
 			isCounted[p.ID] = true
 		}
 	}
-	free, isLimited, _ := boltfile.FreeAt(string(v.inbox))
-	fits := map[string]bool{}
+	room, fits := inbox.RoomAt(string(v.inbox)), map[claimant]bool{}
 	for letter, bytes := range needs {
-		if fits[letter] = !isLimited || bytes <= free; fits[letter] {
-			free -= bytes
+		if letter.isOfContact && bytes <= room.Free {
+			fits[letter], room = true, inbox.Room{Free: room.Free - bytes, Spare: room.Spare - bytes}
+		}
+	}
+	for letter, bytes := range needs {
+		if !letter.isOfContact && bytes <= room.Spare {
+			fits[letter], room.Spare = true, room.Spare-bytes
 		}
 	}
 	wanted := map[string]bool{}
@@ -102,7 +119,7 @@ func (v *visit) due() (claimed, due []inbox.LeftPart, err error) {
 	var waiting []inbox.LeftPart
 	for _, p := range v.left.Parts {
 		switch {
-		case v.held[p.ID]:
+		case v.held[p.ID], p.IsDeclined:
 		case isClaimed[p.ID]:
 			claimed = append(claimed, p)
 		default:

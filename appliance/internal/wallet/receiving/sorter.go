@@ -14,11 +14,12 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
 )
 
-// sorter is the pickup.Store of one fetch. It saves all mail, and decides which of it stays at the relay.
+// sorter is the pickup.Store of one fetch. It saves the mail, and decides which of it stays at the relay.
 type sorter struct {
 	store   *inbox.Store
 	visit   *visit
 	keepAll bool
+	caller  *client.Client // of the present pickup, which marks no mail as read once Peek is set
 
 	// These are set if the mailbox is a wallet's, from which only basic messages are removed.
 	unsorted *unsorted
@@ -34,7 +35,6 @@ type sorter struct {
 func (c collector) newSorter(store *inbox.Store, relay *client.Client) *sorter {
 	s := &sorter{store: store, keepAll: c.keepsAll(), unsorted: c.unsorted}
 	s.visit = &visit{collector: c, relay: relay, sorter: s}
-	store.TakesPart = s.visit.takes
 	if s.unsorted != nil {
 		s.opener, s.senders = c.opener(), c.senders.asker(maxMailDelay)
 		s.opener.Contacts, _ = c.flags.ReadBook() // the display warns of the error
@@ -55,8 +55,10 @@ func (s *sorter) Save(m client.Message) error {
 	}
 	e, isNew, err := s.store.Add(m)
 	isPart := s.store.IsPart(e)
-	isListed := isPart && s.visit.list(e, m)
+	isListed := isPart && s.visit.list(leftOf(e, m))
 	switch {
+	case errors.Is(err, inbox.ErrDeclined):
+		s.caller.Peek = true
 	case err != nil:
 		return err
 	case isListed:

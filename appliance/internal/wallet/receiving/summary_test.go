@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
 )
 
 func withPhoto(m *didcrypt.Message) {
@@ -115,7 +116,7 @@ func TestAMessageThatIsDeletedMeanwhileGetsNoSummary(t *testing.T) {
 	must(t, err)
 	mail.KeepSummary(seen[0], []byte("early"))
 	r.wantSummaries(1)
-	_, err = mail.Delete(t.Context(), seen, func(inbox.Entry) ([][]didcrypt.PartLink, bool) { return nil, true })
+	_, err = (&letter.Opener{Inbox: mail}).Delete(t.Context(), seen)
 	must(t, err)
 	r.wantSummaries(0)
 	mail.KeepSummary(seen[0], []byte("late"))

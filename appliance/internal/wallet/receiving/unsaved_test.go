@@ -1,14 +1,17 @@
 package receiving
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 	"uuid"
 
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
@@ -104,4 +107,38 @@ func TestAMessageStaysNewIfItsUnsavedFileCannotBeNoted(t *testing.T) {
 	must(t, os.Remove(filepath.Join(r.mail(), "unopened")))
 	r.wantDeletable(t, "1")
 	r.wantFiles(t, "", "#2 x")
+}
+
+// follow runs read --follow until each step has seen its condition.
+func (r *reader) follow(t *testing.T, read Reading, steps ...func() bool) (stdout, stderr string) {
+	t.Helper()
+	ctx, stop := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer stop()
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() {
+		defer stop()
+		for i, step := range steps {
+			for !step() {
+				if times.Sleep(ctx, 20*time.Millisecond) != nil {
+					t.Errorf("step %d has not ended", i+1)
+					return
+				}
+			}
+		}
+	})
+	read.Follow = true
+	return wallettest.Printed(t, func() error { return read.print(ctx) })
+}
+
+func TestFollowSavesTheFurtherFilesOfAContact(t *testing.T) {
+	for _, name := range []string{"", "ann"} {
+		r, relay := readerAtRelay(t, 10)
+		relay.deposit(string(r.seal(r.meet("ann"), "album", withFiles(101))), string(r.seal(nil, "junk", withFiles(101))))
+		read := r.command(t, name)
+		r.follow(t, read, func() bool { return len(r.files("files/1/*")) == 101 })
+		if got := len(r.files("files/2/*")); got > 100 {
+			t.Errorf("read %s has saved %d files of a stranger, want at most 100", name, got)
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package receiving
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -29,24 +30,27 @@ type visit struct {
 	left    inbox.Left
 	offline *letter.Opener // nil before its first use
 
-	places     map[string]int    // the index in left.Parts of each of the relay's ids
-	seen       map[string]bool   // the relay's ids of the parts in the last pass
-	atRelay    map[string]bool   // the ids of the parts before the present message of a pass
-	held       map[string]bool   // the ids of the parts whose letter the last pass has left at the relay
-	room       int64             // one sender's share in bytes, or 0 if the relay cannot skip, and no part may stay
-	isMistaken bool              // the last pass has skipped a message that is not the saved one
-	isFull     bool              // the disk has no room for further parts
-	lacking    map[string]string // for the parts that the inbox lacks, the id of the letter that links to each
-	wanted     map[string]bool   // the ids of the parts that the next pass downloads again
-	isUnmarked bool              // markRead is due
+	places     map[string]int      // the index in left.Parts of each of the relay's ids
+	seen       map[string]bool     // the relay's ids of the parts in the last pass
+	atRelay    map[string]bool     // the ids of the parts before the present message of a pass
+	held       map[string]bool     // the ids of the parts whose letter the last pass has left at the relay
+	room       int64               // one sender's share in bytes, or 0 if the relay cannot skip, and no part may stay
+	isMistaken bool                // the last pass has skipped a message that is not the saved one
+	isFull     bool                // the disk has no room for further parts
+	lacking    map[string]claimant // for the parts that the inbox lacks, the letter that links to each
+	waiting    map[string]bool     // the ids of the strangers' letters that wait for room
+	wanted     map[string]bool     // the ids of the parts that the next pass downloads again
 }
 
-// run fetches the messages after a cursor, or all if that is "".
-func (v *visit) run(ctx context.Context, mailbox, after string, wait time.Duration) error {
-	before := v.inbox.LeftIn(mailbox)
-	v.left = before
+// run fetches the messages after a cursor, and returns the next one.
+func (v *visit) run(ctx context.Context, mailbox string, from cursor, wait time.Duration) (cursor, error) {
+	saved := v.inbox.LeftIn(mailbox)
+	before := cmp.Or(from.unsaved, &saved)
 	v.left.Parts = slices.Clone(before.Parts)
-	err := v.fetchMail(ctx, after, wait)
+	v.waiting = map[string]bool{}
+	v.sorter.store.TakesPart = v.takesPart
+	v.sorter.store.TakesMessage = func(e inbox.Entry, m client.Message) bool { return v.takesMessage(ctx, e, m) }
+	err := v.fetchMail(ctx, from.after, wait)
 	switch {
 	case len(v.left.Parts) == 0:
 	case err == nil:
@@ -56,17 +60,23 @@ func (v *visit) run(ctx context.Context, mailbox, after string, wait time.Durati
 		defer cancel()
 		v.take(ctx, v.left.Parts) // a failure only repeats downloads
 	}
-	if !slices.Equal(before.Parts, v.left.Parts) {
-		v.withInboxFolder(func() error { return v.inbox.KeepLeft(mailbox, v.left) }) // a failure only repeats downloads
-		v.isUnmarked = true
+	if err == nil || len(v.waiting) > 0 {
+		v.gatherer.declines.note(mailbox, len(v.waiting))
+	}
+	if len(v.left.Parts) > len(before.Parts) {
+		v.sorter.store.MarkUsed()
+	}
+	next := cursor{after: v.sorter.after, since: from.since, isUnmarked: from.isUnmarked || !slices.Equal(before.Parts, v.left.Parts)}
+	if !slices.Equal(saved.Parts, v.left.Parts) && v.withInboxFolder(func() error { return v.inbox.KeepLeft(mailbox, v.left) }) != nil {
+		next.unsaved = &v.left // another command repeats the downloads
 	}
 	// While parts keep coming, the round trip would leave the line idle, and their letter makes it needless.
 	isFollowingUpload := wait > 0 && v.sorter.store.HasNewParts()
-	if v.isUnmarked && err == nil && !isFollowingUpload {
+	if next.isUnmarked && err == nil && !isFollowingUpload {
 		v.markRead(ctx)
-		v.isUnmarked = false
+		next.isUnmarked = false
 	}
-	return err
+	return next, err
 }
 
 // markRead tells a relay that can skip that the parts are saved, so that their expiry is no loss.
@@ -145,24 +155,27 @@ func (v *visit) isSkipped(m client.Message) bool {
 	return true
 }
 
-// takes reports whether a part is to be saved.
-func (v *visit) takes(id string) bool {
-	return v.wanted[id] || (!v.isFull && len(v.left.Parts) < maxLeft)
+// takesPart reports whether a part is to be saved. Until a letter wants it, it may be a stranger's.
+func (v *visit) takesPart(id string, bytes int) bool {
+	return v.wanted[id] || (!v.isFull && len(v.left.Parts) < maxLeft && v.sorter.store.Fits(bytes))
 }
 
-// list notes a part that stays at the relay, and reports whether the list had room for it.
-func (v *visit) list(e inbox.Entry, m client.Message) bool {
-	p := inbox.LeftPart{ID: e.ID, RelayID: m.ID, Bytes: int64(len(m.Envelope)), Received: m.Received, Fetched: time.Now()}
-	switch i, isLeft := v.places[m.ID]; {
+func leftOf(e inbox.Entry, m client.Message) inbox.LeftPart {
+	return inbox.LeftPart{ID: e.ID, RelayID: m.ID, Bytes: int64(len(m.Envelope)), Received: m.Received, Fetched: time.Now()}
+}
+
+// list notes what stays at the relay, and reports whether the list had room for it.
+func (v *visit) list(p inbox.LeftPart) bool {
+	switch i, isLeft := v.places[p.RelayID]; {
 	case isLeft:
 		v.left.Parts[i] = p
 	case len(v.left.Parts) < maxLeft:
-		v.places[m.ID] = len(v.left.Parts)
+		v.places[p.RelayID] = len(v.left.Parts)
 		v.left.Parts = append(v.left.Parts, p)
 	default:
 		return false
 	}
-	v.seen[m.ID], v.atRelay[e.ID] = true, true
+	v.seen[p.RelayID], v.atRelay[p.ID] = true, true
 	return true
 }
 
@@ -202,12 +215,12 @@ func (v *visit) review(ctx context.Context, isFull bool) (hasFreed bool) {
 		return false
 	}
 	atRelay := map[string]bool{}
-	v.lacking = map[string]string{}
+	v.lacking = map[string]claimant{}
 	isClaimed, _ := v.inbox.Claimed() // release reports the error
 	for _, p := range v.left.Parts {
 		atRelay[p.ID] = atRelay[p.ID] || v.seen[p.RelayID]
-		if !isClaimed[p.ID] && !v.isLoose(p) {
-			v.lacking[p.ID] = ""
+		if !p.IsDeclined && !isClaimed[p.ID] && !v.isLoose(p) {
+			v.lacking[p.ID] = claimant{}
 		}
 	}
 	return v.gatherer.review(ctx, atRelay, v.lacking, isFull)

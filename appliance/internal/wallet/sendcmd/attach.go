@@ -30,7 +30,7 @@ type attacher struct {
 	MessageFlags
 	draft      *sending.Draft
 	spool      *spool
-	memoryLeft int // bytes of files that may still be read at once
+	memoryLeft int64 // bytes of files that may still be read at once
 }
 
 // attachAll adds all that --attach names. The draft needs the spool until it is sent.
@@ -103,7 +103,7 @@ func (a *attacher) attach(ctx context.Context, path string) error {
 	case stat.Mode()&fs.ModeNamedPipe != 0:
 		return a.attachPipe(ctx, name, f)
 	case stat.Mode().IsRegular() && stat.Size() > 0:
-		err = a.attachFile(ctx, f, stat.Size())
+		err = a.attachFile(ctx, path, stat)
 	default: // the files of /proc have no size
 		err = a.spool.attach(a.draft, name, func(w io.Writer) error { return copyInput(ctx, w, f) })
 	}
@@ -114,16 +114,15 @@ func (a *attacher) attach(ctx context.Context, path string) error {
 }
 
 // attachFile reads a file at once, unless the files are large together.
-func (a *attacher) attachFile(ctx context.Context, f *os.File, size int64) error {
-	path := f.Name()
-	if size > int64(a.memoryLeft) {
-		a.draft.AttachReader(filepath.Base(path), size, func() (io.ReadCloser, error) { return os.Open(path) })
+func (a *attacher) attachFile(ctx context.Context, path string, stat fs.FileInfo) error {
+	if stat.Size() > a.memoryLeft {
+		a.draft.AttachFile(path, stat)
 		return nil
 	}
-	content, err := readUpTo(ctx, f, a.memoryLeft, folder.ErrChanged)
+	content, err := folder.Entry{Open: folder.FileAt(path, stat)}.Content(ctx, sending.MaxWholeBytes+stat.Size())
 	if err == nil {
 		a.draft.Attach(filepath.Base(path), content)
-		a.memoryLeft -= len(content)
+		a.memoryLeft -= int64(len(content))
 	}
 	return err
 }

@@ -73,13 +73,24 @@ func TestAFolderIsTheSameZIPByEachOfItsNames(t *testing.T) {
 	}
 }
 
-func TestAFolderGoesWithoutKeysAndMail(t *testing.T) {
+func TestAFolderWithKeysOrMailIsNotSent(t *testing.T) {
 	u := newUser(t)
-	stem := strings.TrimSuffix(u.Identity, ".json")
-	wallettest.WantError(t, errors.Join(os.WriteFile(stem+"-old-1.json", nil, 0o600), os.WriteFile(stem+".txt", nil, 0o600)), "")
-	got, said := u.attach(t, u.meet(t, "ann"), filepath.Dir(u.Identity))
-	if names, want := namesInZIP(t, got[0]), filepath.Base(stem)+".txt"; names != want || strings.Count(said, "your keys or your mail") != 3 {
-		t.Errorf("the ZIP has %q after %q, want %q after three warnings", names, said, want)
+	ann := u.meet(t, "ann")
+	mail, _ := u.Inbox()
+	for _, path := range []string{filepath.Dir(u.Identity), filepath.Dir(filepath.Dir(u.Identity)), string(mail)} {
+		wallettest.WantError(t, u.run(t, "send", "ann", "--attach", path), "it has your keys")
+	}
+	if len(ann.got) > 0 {
+		t.Errorf("ann has got %d messages, want none", len(ann.got))
+	}
+}
+
+func TestAnAnonymousFolderIsOneFolderInItsZIP(t *testing.T) {
+	u := newUser(t)
+	u.Anonymous = true
+	got, _ := u.attach(t, u.meet(t, "ann"), tree(t, "a/b"))
+	if names, want := namesInZIP(t, got[0]), "top/ top/a/ top/a/b"; names != want {
+		t.Errorf("the ZIP has %q, want %q", names, want)
 	}
 }
 

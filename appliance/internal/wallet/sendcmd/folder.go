@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,19 +26,16 @@ import (
 // attachFolder adds a folder as one ZIP.
 func (a *attacher) attachFolder(ctx context.Context, path string, stat fs.FileInfo) error {
 	name := folderName(path)
-	entries, err := a.list(path)
-	if errors.Is(err, folder.ErrTooMany) || errors.Is(err, folder.ErrTooDeep) {
-		return fmt.Errorf("%w; send an archive of it, as in: tar cf - -C %s . | holdmail send NAME --attach - --name %s",
-			err, terminal.ShellWord(path), terminal.ShellWord(name+".tar"))
-	}
+	entries, err := a.list(path, stat)
 	if err != nil {
-		return withEntry(err)
+		return err
 	}
 	if a.Anonymous {
 		for i, e := range entries {
 			e.Modified = time.Time{}
 			entries[i] = sending.WithoutPositions(e, a.Notify)
 		}
+		entries = folder.Inside(name, entries)
 	}
 	size := folder.PackedSize(entries)
 	if err := sending.CheckSize(a.draft.Bytes() + size); err != nil {
@@ -71,36 +69,83 @@ func withEntry(err error) error {
 	return err
 }
 
-func (a *attacher) list(path string) ([]folder.Entry, error) {
+// list returns the entries of a folder, or an error if it cannot go whole.
+func (a *attacher) list(path string, stat fs.FileInfo) ([]folder.Entry, error) {
 	// If the send created the mail folder later, its parent would have another time in a repeat. The outbox reports a failure.
 	_ = owned.MakeFolder(a.spool.folder)
-	return folder.Lister{Private: a.privateFiles(), LeftOut: func(inside, why string) {
-		a.Notify.Warn("%s is left out, because %s", displayname.Quote(filepath.Join(path, inside)), why)
-	}}.List(path)
+	lister := folder.Lister{LeftOut: func(inside string) {
+		a.Notify.Warn("%s is left out, because it is a pipe, a socket or a device", displayname.Quote(filepath.Join(path, inside)))
+	}}
+	private := a.privatePaths()
+	for _, path := range private {
+		if found, err := os.Stat(path); err == nil {
+			lister.Private = append(lister.Private, found)
+		}
+	}
+	if lister.IsPrivate(stat) {
+		return nil, folder.ErrPrivate
+	}
+	entries, err := lister.List(path)
+	suitsTar := slices.ContainsFunc([]error{folder.ErrTooMany, folder.ErrTooDeep, folder.ErrLink, folder.ErrPrivate}, func(e error) bool { return errors.Is(err, e) })
+	if !suitsTar || a.Anonymous { // an archive tells names, times and positions
+		return entries, withEntry(err)
+	}
+	if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Err == folder.ErrPrivate { // it may be a hard link
+		private = append(private, path+"/"+failed.Path)
+	}
+	return nil, fmt.Errorf("%w; attach the folders in it one by one, or send an archive without your keys, and without what its links lead to: "+
+		"tar cf - %s-C %s . | holdmail send NAME --attach - --name %s",
+		withEntry(err), exclusions(stat, private), terminal.ShellWord(path), terminal.ShellWord(folderName(path)+".tar"))
 }
 
-// privateFiles returns the identity in use and the default one, their mail folders, and those that they have replaced.
-func (a *attacher) privateFiles() (private []fs.FileInfo) {
-	inUse, _ := wallet.IdentityFile(a.Identity) // there is none without a home folder
-	usual, _ := wallet.IdentityFile("")
+// privatePaths returns the folder of the settings, the identity in use and the default one, their mail folders, and those
+// that they have replaced.
+func (a *attacher) privatePaths() (private []string) {
+	inUse, _ := wallet.IdentityFile(a.Identity)
+	usual, err := wallet.IdentityFile("") // there is none without a home folder
+	if err == nil {
+		private = append(private, filepath.Dir(usual))
+	}
 	for _, path := range []string{inUse, usual, a.spool.folder} {
 		parent, name := filepath.Dir(path), filepath.Base(path)
 		stem := strings.ToValidUTF8(strings.TrimSuffix(name, filepath.Ext(name)), "\ufffd")
 		sibling := regexp.MustCompile(`^` + regexp.QuoteMeta(stem) + `(-old-\d+)*\.(json|mail)$`)
-		paths := []string{path}
+		private = append(private, path)
 		neighbours, _ := os.ReadDir(parent) // what cannot be listed cannot be packed either
 		for _, n := range neighbours {
 			if sibling.MatchString(n.Name()) {
-				paths = append(paths, filepath.Join(parent, n.Name()))
-			}
-		}
-		for _, path := range paths {
-			if stat, err := os.Stat(path); err == nil {
-				private = append(private, stat)
+				private = append(private, filepath.Join(parent, n.Name()))
 			}
 		}
 	}
 	return private
+}
+
+// exclusions returns the flags with which tar leaves these paths out of a folder.
+func exclusions(top fs.FileInfo, paths []string) (flags string) {
+	literal := strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`)
+	var excluded []string
+	for _, path := range paths {
+		inside := pathBelow(top, path)
+		if inside != "" && !slices.ContainsFunc(excluded, func(above string) bool { return strings.HasPrefix(inside+"/", above+"/") }) {
+			excluded = append(excluded, inside)
+			flags += "--exclude " + terminal.ShellWord("."+literal.Replace(inside)) + " "
+		}
+	}
+	return flags
+}
+
+// pathBelow returns where a file is in a folder, with a slash before each name, or "" if it is elsewhere.
+func pathBelow(top fs.FileInfo, path string) (inside string) {
+	path, _ = filepath.Abs(path)
+	path, err := filepath.EvalSymlinks(path)
+	for ; err == nil && filepath.Dir(path) != path; path = filepath.Dir(path) {
+		inside = "/" + filepath.Base(path) + inside
+		if parent, _ := os.Stat(filepath.Dir(path)); os.SameFile(parent, top) {
+			return inside
+		}
+	}
+	return ""
 }
 
 // warnOfZIP tells the sender if the reader may get the ZIP in place of the folder.

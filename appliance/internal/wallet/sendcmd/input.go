@@ -1,7 +1,6 @@
 package sendcmd
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,25 +14,30 @@ import (
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
-// readDraft reads the files, and the text from standard input if text is nil or "-". The draft needs the spool until it is sent.
+// readsText reports whether the text comes from standard input.
+func (f MessageFlags) readsText(argument *string) bool {
+	if argument == nil {
+		return len(f.Attach) == 0
+	}
+	return *argument == standardInput
+}
+
+// readDraft reads the files and the text. The draft needs the spool until it is sent.
 func (f MessageFlags) readDraft(ctx context.Context, text *string, s *spool) (d sending.Draft, err error) {
 	if err := f.attachAll(ctx, &d, s); err != nil {
 		return d, err
 	}
-	if text == nil && (f.ignoresInput || f.attachesInput()) {
-		text = new("")
-	}
-	typing := cli.IsTerminal(os.Stdin)
 	switch {
-	case text != nil && *text != "-":
-		d.Text = *text
-	case text != nil || !typing || len(f.Attach) == 0:
+	case f.readsText(text):
+		typing := cli.IsTerminal(os.Stdin)
 		if typing {
 			fmt.Fprintln(os.Stderr, "Type the message, and end it with", cli.EndOfInput, "on a line of its own.")
 		}
-		if d.Text, err = readText(ctx, sending.MaxWholeBytes); err == nil && typing {
+		if d.Text, err = readText(ctx); err == nil && typing {
 			err = cli.EndedByInterrupt(ctx)
 		}
+	case text != nil:
+		d.Text = *text
 	}
 	switch {
 	case err != nil:
@@ -42,42 +46,36 @@ func (f MessageFlags) readDraft(ctx context.Context, text *string, s *spool) (d 
 		return d, sending.ErrDraftSize
 	case !utf8.ValidString(d.Text):
 		return d, errNotText
+	case strings.Contains(d.Text, "\x00"):
+		return d, errZeroByte
 	case d.IsEmpty():
 		return d, errors.New("the message is empty: give a text, send one to standard input, or use --attach")
-	case text == nil && len(f.Attach) > 0 && d.Text != "":
-		// In a loop over a list of files, standard input is the rest of that list.
-		cli.Warn(`the text (%d bytes) is taken from standard input; give - as the text if you mean that, or "" to send no text, as in %s`, len(d.Text), cli.InputLoop)
 	}
 	return d, nil
 }
 
-var errNotText = errors.New("the text is not in UTF-8: convert it, or send it as a file with --attach")
+var (
+	errNotText  = errors.New("the text is not in UTF-8: convert it, or send it as a file with --attach")
+	errZeroByte = errors.New("the text has a zero byte: remove that, convert the text if it is in UTF-16, or send it as a file with --attach")
+)
 
 // readText returns the text from standard input, without its last line end.
-func readText(ctx context.Context, maxBytes int) (string, error) {
-	saved, err := readUpTo(ctx, os.Stdin, maxBytes, sending.ErrDraftSize)
-	if err != nil {
+func readText(ctx context.Context) (string, error) {
+	saved, err := cli.AwaitInput(ctx, func() ([]byte, error) { return io.ReadAll(io.LimitReader(os.Stdin, sending.MaxWholeBytes+1)) })
+	switch {
+	case err != nil:
 		return "", err
+	case len(saved) > sending.MaxWholeBytes:
+		return "", sending.ErrDraftSize
 	}
 	text := string(saved)
 	if durable.IsMarked(saved) {
 		if text, err = durable.DecodeText(saved); err != nil {
 			return "", errNotText
 		}
-	} else if bytes.IndexByte(saved, 0) >= 0 {
-		return "", errNotText
 	}
 	if line, ok := strings.CutSuffix(text, "\n"); ok {
 		text = strings.TrimSuffix(line, "\r")
 	}
 	return text, nil
-}
-
-// readUpTo reads all of a file, which may be a terminal.
-func readUpTo(ctx context.Context, f *os.File, maxBytes int, errLonger error) ([]byte, error) {
-	content, err := cli.AwaitInput(ctx, func() ([]byte, error) { return io.ReadAll(io.LimitReader(f, int64(maxBytes)+1)) })
-	if len(content) > maxBytes {
-		return nil, errLonger
-	}
-	return content, err
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"strings"
 	"sync"
 	"syscall"
@@ -41,36 +42,49 @@ func TestANamedPipeMayBeLargerThanAnEnvelope(t *testing.T) {
 	}
 }
 
-func TestLinksAndPipesInAFolderAreLeftOut(t *testing.T) {
+func TestALinkStopsAFolderAndAPipeIsLeftOut(t *testing.T) {
 	u := newUser(t)
 	ann := u.meet(t, "ann")
-	top := tree(t, "real/a", "secret")
-	wallettest.WantError(t, errors.Join(os.Symlink("real", top+"/named"), os.Symlink("../secret", top+"/real/link"),
-		os.Symlink("..", top+"/real/up"), syscall.Mkfifo(top+"/real/pipe", 0o600)), "")
-	u.Attach = []string{top + "/named"}
-	_, said := wallettest.Printed(t, func() error { return Send{"ann", new(""), u.MessageFlags}.Run(t.Context()) })
-	for _, want := range []string{`link" is left out, because it is a link`, `up" is left out`, `pipe" is left out, because it is a pipe`} {
-		wallettest.WantSaid(t, said, want)
-	}
-	if got := (<-ann.got).Attachments[0]; got.Filename != "named.zip" || namesInZIP(t, got) != "a" {
-		t.Errorf("got %s with %s, want named.zip with a", got.Filename, namesInZIP(t, got))
+	top := tree(t, "real/a")
+	wallettest.WantError(t, errors.Join(os.Symlink("real", top+"/named"), syscall.Mkfifo(top+"/real/pipe", 0o600)), "")
+	wallettest.WantError(t, u.run(t, "send", "ann", "--attach", top), `"named": it is a symbolic link; `)
+	got, said := u.attach(t, ann, top+"/named")
+	wallettest.WantSaid(t, said, `pipe" is left out, because it is a pipe`)
+	if got[0].Filename != "named.zip" || namesInZIP(t, got[0]) != "a" {
+		t.Errorf("got %s with %s, want named.zip with a", got[0].Filename, namesInZIP(t, got[0]))
 	}
 }
 
-func TestAFolderWithANameThatNoReaderTakesGoesWithAWarning(t *testing.T) {
-	u := newUser(t)
-	ann := u.meet(t, "ann")
-	u.Attach = []string{tree(t, "caf\xe9/a")}
-	_, said := wallettest.Printed(t, func() error { return Send{"ann", new(""), u.MessageFlags}.Run(t.Context()) })
-	wallettest.WantSaid(t, said, "not unpacked, because the name")
-	if got, want := namesInZIP(t, (<-ann.got).Attachments[0]), "caf\xe9/ caf\xe9/a"; got != want {
-		t.Errorf("the ZIP has %q, want %q", got, want)
+func TestTheAdvisedArchiveHasNoKeys(t *testing.T) {
+	for name, spoil := range map[string]func(home string) error{
+		"only the keys": func(string) error { return nil },
+		"a link":        func(home string) error { return os.Symlink(".config", home+"/.a") },
+		"too deep":      func(home string) error { return os.MkdirAll(home+strings.Repeat("/.a", 40), 0o700) },
+		"a hard link":   func(home string) error { return os.Link(home+"/k[1]/id.json", home+"/.a.json") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			u, home := newUser(t), tree(t, "notes", ".config/holdmail/secret", "k[1]/id-old-1.json", "k1/id.json")
+			u.meet(t, "ann")
+			t.Setenv("XDG_CONFIG_HOME", home+"/.config")
+			wallettest.WantError(t, errors.Join(os.Rename(u.Identity, home+"/k[1]/id.json"), spoil(home)), "")
+			u.Identity = home + "/k[1]/id.json"
+			_, advice, _ := strings.Cut(fmt.Sprint(u.run(t, "send", "ann", "--attach", home)), ": tar cf")
+			archive, _, _ := strings.Cut(advice, "|")
+			listed, err := exec.Command("sh", "-c", "tar cf"+archive+"| tar t | grep -v '/$' | grep -vx ./.a | sort").CombinedOutput()
+			if got, want := string(listed), "./k1/id.json\n./notes\n"; got != want || err != nil {
+				t.Errorf("tar cf%s has %q, %v; want %q", archive, got, err, want)
+			}
+			u.Anonymous = true
+			if err := u.run(t, "send", "ann", "--attach", home); err == nil || strings.Contains(err.Error(), "tar cf") {
+				t.Errorf("anonymous: got %v, want a refusal without an archive", err)
+			}
+		})
 	}
 }
 
 func TestAFurtherLinkIsAmbiguous(t *testing.T) {
 	t.Chdir(tree(t, "a"))
 	wallettest.WantError(t, os.Symlink("a", "link"), "")
-	_, _, err := FlagFurtherFiles(strings.Fields("send ann --attach a link"), func(string) bool { return true })
+	_, err := ReadLine(strings.Fields("send ann --attach a link"), func(string) bool { return true })
 	wallettest.WantError(t, err, `"link" is ambiguous`)
 }

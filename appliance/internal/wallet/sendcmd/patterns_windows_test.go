@@ -48,8 +48,8 @@ func TestAttachExpandsPatternsOnWindows(t *testing.T) {
 func TestAFurtherWordFollowsTheLastMatchOnWindows(t *testing.T) {
 	t.Chdir(tree(t, "a.jpg", "b.png"))
 	for word, want := range map[string]string{"b.png": "--attach=b.png", "why?": "why?", "*.png": "is ambiguous"} {
-		args, _, err := FlagFurtherFiles([]string{"send", "ann", "--attach", "*.jpg", word}, func(string) bool { return true })
-		if got := fmt.Sprint(args, err); !strings.Contains(got, " "+want) {
+		l, err := ReadLine([]string{"send", "ann", "--attach", "*.jpg", word}, func(string) bool { return true })
+		if got := fmt.Sprint(l.Words, err); !strings.Contains(got, " "+want) {
 			t.Errorf("%s: got %s, want %s", word, got, want)
 		}
 	}

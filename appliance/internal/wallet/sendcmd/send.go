@@ -7,15 +7,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"slices"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
-	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/folder"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
@@ -25,7 +22,7 @@ import (
 // Send encrypts a message and sends it.
 type Send struct {
 	To   string  `arg:"" help:"The name of a contact, or the recipient's address (DID). Add @ and a name, as in ben@work, to write to that persona. The persona is not encrypted, and relays other than holdmail may ignore or refuse it."`
-	Text *string `arg:"" optional:"" help:"The text, in quotes. Without it, the text is read from standard input. Put -- before a text that begins with a hyphen."`
+	Text *string `arg:"" optional:"" help:"The text, in quotes. With -, or with neither a text nor --attach, it is read from standard input. Put -- before a text that begins with a hyphen, or may name a file or a contact."`
 	MessageFlags
 }
 
@@ -49,7 +46,7 @@ type MessageFlags struct {
 	Name   *string  `placeholder:"FILENAME" help:"Name of the file that \"--attach -\" sends; the default is stdin."`
 	sending.LetterFlags
 
-	ignoresInput bool
+	line Line
 }
 
 // attachesInput reports whether standard input is one of the files.
@@ -67,7 +64,7 @@ func (f MessageFlags) validate(text *string) error {
 	case f.Name == nil:
 	case !f.attachesInput():
 		return errors.New(`--name needs "--attach -", because it names the file from standard input`)
-	case folder.CheckName(*f.Name) != nil || strings.ContainsAny(*f.Name, `/\`) || len(*f.Name) > maxNameBytes:
+	case folder.CheckName(*f.Name) != nil || folder.UnpackedName(*f.Name) != *f.Name || strings.ContainsAny(*f.Name, `/\`) || len(*f.Name) > maxNameBytes:
 		return errors.New("--name: want the name of a file without its folder, such as backup.tar, of at most 255 bytes")
 	}
 	return f.LetterFlags.Validate()
@@ -87,7 +84,7 @@ func (s Send) Run(ctx context.Context) error {
 		return err
 	}
 	s.Persona = persona
-	if err := s.checkText(to); err != nil {
+	if err := s.checkForRecipient(to); err != nil {
 		return err
 	}
 	return s.write(ctx, to, "")
@@ -95,6 +92,9 @@ func (s Send) Run(ctx context.Context) error {
 
 // write reads the text and the files, and sends them in a thread, which may be "".
 func (s Send) write(ctx context.Context, to contacts.Contact, thread string) error {
+	if err := cmp.Or(s.checkForFile(), s.checkUnusedInput(os.Stdin)); err != nil {
+		return err
+	}
 	wallet.CollectFrugally(ctx)
 	ctx = cli.ShowTransfers(ctx)
 	defer s.warnOfUnreadInput(os.Stdin) // a program that writes to the pipe has time to start meanwhile
@@ -118,7 +118,7 @@ func (s Send) write(ctx context.Context, to contacts.Contact, thread string) err
 // Reply answers a message.
 type Reply struct {
 	Number wallet.Number `arg:"" help:"The number that \"holdmail read\" has printed with the message."`
-	Text   *string       `arg:"" optional:"" help:"The text, in quotes. Without it, the text is read from standard input. Put -- before a text that begins with a hyphen."`
+	Text   *string       `arg:"" optional:"" help:"The text, in quotes. With -, or with neither a text nor --attach, it is read from standard input. Put -- before a text that begins with a hyphen, or may name a file or a contact."`
 	MessageFlags
 }
 
@@ -136,12 +136,7 @@ func (r Reply) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	thread := r.writer().BeginReply(l, to)
-	s := Send{Text: r.Text, MessageFlags: r.MessageFlags}
-	if r.Text != nil && *r.Text != "-" && s.isFile(*r.Text) {
-		s.warnOfFile(*r.Text)
-	}
-	return s.write(ctx, to, thread)
+	return Send{Text: r.Text, MessageFlags: r.MessageFlags}.write(ctx, to, r.writer().BeginReply(l, to))
 }
 
 // recipient returns the contact and any persona that To names. For a DID the contact may have no name.
@@ -151,72 +146,4 @@ func (s Send) recipient() (contacts.Contact, string, error) {
 		unknown.Advice = cmp.Or(s.argumentAdvice(), unknown.Advice)
 	}
 	return to, persona, err
-}
-
-// argumentAdvice says what to do about an unknown recipient that looks like a slip in the arguments, or returns "".
-func (s Send) argumentAdvice() string {
-	list, _ := s.ReadContacts() // Writer.Recipient has read them
-	if whole, ok := s.splitName(list); ok {
-		return "put a name with spaces in quotes, as in holdmail send " + terminal.ShellWord(whole.Name)
-	}
-	if len(s.Attach) > 0 && s.isFile(s.To) {
-		return "to send it as a file, put the recipient first, or write " + s.attachAlso(s.To)
-	}
-	return ""
-}
-
-// checkText warns if the argument that is the text looks as if it was meant as something else. It returns an error if the
-// message may be meant for another recipient.
-func (s Send) checkText(to contacts.Contact) error {
-	if s.Text == nil || *s.Text == "-" {
-		return nil
-	}
-	text := *s.Text
-	list, _ := s.ReadContacts() // Send.recipient has reported the error
-	whole, isSplit := s.splitName(list)
-	other, isContact := list.Named(text)
-	switch {
-	case isSplit && whole.DID.Canonical() != to.DID.Canonical():
-		return fmt.Errorf("nothing was sent, because %s is a contact too: to write to that one, put the name in quotes: holdmail send %s; "+
-			"to send the text %s to %s, give it on standard input", whole.Name, terminal.ShellWord(whole.Name), displayname.Quote(text), to.Name)
-	case s.isFile(text):
-		s.warnOfFile(text)
-	case isContact && other.DID.Canonical() != to.DID.Canonical():
-		cli.Warn("%s is a contact, but is taken as the text: %s", displayname.Quote(text), sending.OneRecipient)
-	case isWholeDID(text):
-		cli.Warn("%s is a DID, but is taken as the text: %s", displayname.Quote(text), sending.OneRecipient)
-	}
-	return nil
-}
-
-func (s Send) warnOfFile(text string) {
-	cli.Warn("%s is the name of a file, but is taken as the text; to send the file, write %s", displayname.Quote(text), s.attachAlso(text))
-}
-
-func isWholeDID(text string) bool {
-	_, _, err := contacts.ParseDID(text)
-	return err == nil
-}
-
-// splitName returns the contact whose name the recipient and the text form together.
-func (s Send) splitName(list contacts.List) (contacts.Contact, bool) {
-	if s.Text == nil || strings.TrimSpace(*s.Text) == "" {
-		return contacts.Contact{}, false
-	}
-	return list.Named(s.To + " " + *s.Text)
-}
-
-// isFile reports whether an argument names a file. A folder counts only beside --attach, where a pattern may have matched it.
-func (s Send) isFile(argument string) bool {
-	stat, err := os.Stat(argument)
-	return err == nil && (!stat.IsDir() || len(s.Attach) > 0 && strings.Trim(argument, "./") != "")
-}
-
-// attachAlso returns the flags that attach one more file.
-func (s Send) attachAlso(file string) string {
-	var flags strings.Builder
-	for _, attached := range s.Attach {
-		flags.WriteString("--attach " + terminal.ShellWord(attached) + " ")
-	}
-	return flags.String() + "--attach " + terminal.ShellWord(file)
 }

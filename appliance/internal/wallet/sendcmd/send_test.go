@@ -6,8 +6,11 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/alecthomas/kong"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
@@ -72,25 +75,59 @@ func (u user) receive(t *testing.T, from *friend, id string, isProved bool) {
 	wallettest.WantError(t, mail.ShowNew(t.Context(), func(inbox.Entry) error { return nil }), "")
 }
 
-func TestSendWarnsOfATextThatLooksLikeAnotherArgument(t *testing.T) {
+// run runs a command line of send or reply with the user's files.
+func (u user) run(t *testing.T, args ...string) error {
+	t.Helper()
+	line, err := ReadLine(args, func(flag string) bool { return flag != "--again" })
+	wallettest.WantError(t, err, "")
+	var commands struct {
+		Send  Send  `cmd:""`
+		Reply Reply `cmd:""`
+	}
+	_, err = kong.Must(&commands, kong.Vars{"folder": ""}).Parse(line.Words)
+	wallettest.WantError(t, err, "")
+	u.SetLine(line)
+	if args[0] == "reply" {
+		u.Attach = commands.Reply.Attach
+		return Reply{commands.Reply.Number, commands.Reply.Text, u.MessageFlags}.Run(t.Context())
+	}
+	u.Attach = commands.Send.Attach
+	return Send{commands.Send.To, commands.Send.Text, u.MessageFlags}.Run(t.Context())
+}
+
+func TestAnAmbiguousTextSendsNothing(t *testing.T) {
 	u := newUser(t)
-	ann, lee := u.meet(t, "ann"), u.meet(t, "Ann Lee")
-	file := wallettest.WriteFile(t, "photo.jpg", "")
-	for text, want := range map[string]string{
-		"hello":           "",
-		"ann":             "",
-		file:              "is the name of a file, but is taken as the text; to send the file, write --attach ",
-		"Ann Lee":         "is a contact, but is taken as the text",
-		string(lee.DID()): "is a DID, but is taken as the text",
+	ann, ben := u.meet(t, "ann"), u.meet(t, "ben")
+	u.receive(t, ann, "1", true)
+	t.Chdir(tree(t, "a.pdf", "b.pdf"))
+	for _, tt := range []struct{ line, input, text, err string }{
+		{line: "send ann hello", text: "hello"},
+		{line: "send ann a.pdf --again", err: "run: holdmail send ann --again --attach a.pdf"},
+		{line: "send ann a.pdf --attach b.pdf", err: "run: holdmail send ann --attach b.pdf --attach a.pdf"},
+		{line: "reply 1 a.pdf", err: "run: holdmail reply 1 --attach a.pdf"},
+		{line: "send ann a.pdf --", err: "run: holdmail send ann --attach a.pdf --"},
+		{line: "send ann -- a.pdf", text: "a.pdf"},
+		{line: "send -- ann b.pdf", text: "b.pdf"},
+		{line: "send ann ben", text: "ben"},
+		{line: "send ann ben", input: "hello", err: "one recipient"},
+		{line: "send ann " + string(ben.DID()), input: "hello", err: "first: holdmail send ann"},
+		{line: "send ann -- ben", input: "hello", text: "ben"},
+		{line: "send ann ann", input: "hello", text: "ann"},
+		{line: "reply 1 ben", input: "hello", text: "ben"},
+		{line: "send ann --attach a.pdf", input: "the list"},
+		{line: "send ann - --attach a.pdf", input: "hello", text: "hello"},
 	} {
-		_, said := wallettest.Printed(t, func() error { return Send{"ann", &text, u.MessageFlags}.Run(t.Context()) })
-		wallettest.WantSaid(t, said, want)
-		if len(ann.got) != 1 {
-			t.Fatalf("ann has got %d messages, want 1", len(ann.got))
-		}
-		if got, _ := (<-ann.got).Text(); got != text {
-			t.Errorf("ann has got %q, want %q", got, text)
-		}
+		t.Run(tt.line, func(t *testing.T) {
+			setStdin(t, tt.input)
+			wallettest.WantError(t, u.run(t, strings.Fields(tt.line)...), tt.err)
+			if isSent := len(ann.got) > 0; isSent != (tt.err == "") {
+				t.Fatalf("ann has got %d messages", len(ann.got))
+			} else if isSent {
+				if got, _ := (<-ann.got).Text(); got != tt.text {
+					t.Errorf("ann has got %q, want %q", got, tt.text)
+				}
+			}
+		})
 	}
 }
 
@@ -125,14 +162,6 @@ func TestCommandLinesOfSend(t *testing.T) {
 			wallettest.WantError(t, err, tt.want)
 		})
 	}
-}
-
-func TestAReplyWarnsOfATextThatNamesAFile(t *testing.T) {
-	u := newUser(t)
-	u.receive(t, u.meet(t, "ben"), "1", true)
-	file := wallettest.WriteFile(t, "photo.jpg", "")
-	_, said := wallettest.Printed(t, func() error { return Reply{1, &file, u.MessageFlags}.Run(t.Context()) })
-	wallettest.WantSaid(t, said, "is the name of a file")
 }
 
 func TestAnAnonymousReplyNamesNoThread(t *testing.T) {

@@ -2,14 +2,10 @@ package sendcmd
 
 import (
 	"io"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
 
@@ -37,59 +33,19 @@ func saidWith(t *testing.T, input *os.File, command func() error) string {
 	return said
 }
 
+// A hook's script has the event as its input. On Linux, others are refused such a pipe.
 func TestAPipeBesideATextIsReportedAndNotRead(t *testing.T) {
-	for _, tt := range []struct {
-		name, waiting string
-		isClosed      bool
-		warns         bool
-	}{
-		{"data", "a\nb\n", false, true},
-		{"data from a program that has ended", "a\nb\n", true, true},
-		{"silent", "", false, false},
-		{"at its end", "", true, false},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			u := newUser(t)
-			u.receive(t, u.meet(t, "ben"), "id", true)
-			r, w := pipeWith(t, tt.waiting)
-			if tt.isClosed {
-				w.Close()
-			}
-			for name, command := range map[string]func() error{
-				"send":  func() error { return Send{"ben", new("hello"), u.MessageFlags}.Run(t.Context()) },
-				"reply": func() error { return Reply{1, new("yes"), u.MessageFlags}.Run(t.Context()) },
-			} {
-				if said := saidWith(t, r, command); strings.Contains(said, unreadWarning) != tt.warns {
-					t.Errorf("%s has said %q; want a warning: %v", name, said, tt.warns)
-				}
-			}
-			w.Close()
-			if left, _ := io.ReadAll(r); string(left) != tt.waiting {
-				t.Errorf("the pipe has %q left, want %q", left, tt.waiting)
-			}
-		})
-	}
-}
-
-func TestDataThatArrivesDuringTheSendIsReported(t *testing.T) {
-	r, w := pipeWith(t, "")
-	relay := httptest.NewServer(http.HandlerFunc(func(response http.ResponseWriter, _ *http.Request) {
-		w.WriteString("the dump")
-		response.WriteHeader(http.StatusAccepted)
-	}))
-	defer relay.Close()
-	u, ben := newUser(t), wallettest.NewAddress(t, relay.URL+"/didcomm")
-	wallettest.WantError(t, contacts.Replace(u.Contacts, contacts.Contact{Name: "ben", DID: ben.DID(), Private: true}), "")
-	wallettest.WantSaid(t, saidWith(t, r, func() error { return Send{"ben", new("hello"), u.MessageFlags}.Run(t.Context()) }), unreadWarning)
-}
-
-func TestTheLookAtAPipeWaitsForItsWriter(t *testing.T) {
-	for _, text := range []string{"the archive", ""} {
-		r, w := pipeWith(t, "")
-		slow := time.AfterFunc(50*time.Millisecond, func() { w.WriteString(text); w.Close() })
-		defer slow.Stop()
-		if got := pipeHasData(r, time.Hour); got != (text != "") {
-			t.Errorf("pipeHasData = %v for a program that writes %q", got, text)
+	t.Setenv("HOLDMAIL_DELIVERY_ID", "1")
+	for _, waiting := range []string{"a\nb\n", ""} {
+		u := newUser(t)
+		u.meet(t, "ben")
+		r, w := pipeWith(t, waiting)
+		if said := saidWith(t, r, func() error { return u.run(t, "send", "ben", "hello") }); strings.Contains(said, unreadWarning) != (waiting != "") {
+			t.Errorf("send has said %q of a pipe with %q", said, waiting)
+		}
+		w.Close()
+		if left, _ := io.ReadAll(r); string(left) != waiting {
+			t.Errorf("the pipe has %q left, want %q", left, waiting)
 		}
 	}
 }

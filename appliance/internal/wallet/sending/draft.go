@@ -9,8 +9,11 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"io/fs"
 	"iter"
 	"net/http"
+	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,6 +21,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/folder"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 )
@@ -69,12 +73,13 @@ type Draft struct {
 
 // file is an attachment of a draft.
 type file struct {
-	name     string
-	size     int64
-	open     func() (io.ReadCloser, error) // nil if the content is in memory
-	content  []byte
-	format   string
-	modified time.Time // zero for none; not part of the digest that detects a repeat
+	name      string
+	size      int64
+	open      func() (io.ReadCloser, error) // nil if the content is in memory
+	mayChange bool
+	content   []byte
+	format    string
+	modified  time.Time // zero for none; not part of the digest that detects a repeat
 
 	// These are set once the file has been read.
 	mediaType string
@@ -92,6 +97,12 @@ func (d *Draft) Attach(name string, content []byte) {
 // Submission opens each file once, in their order.
 func (d *Draft) AttachReader(name string, size int64, open func() (io.ReadCloser, error)) {
 	d.files = append(d.files, file{name: name, size: size, open: open})
+}
+
+// AttachFile is like AttachReader for a large file that others may write to. Writer.Send reads it twice, and fails unless the
+// bytes of the first reading are still its beginning.
+func (d *Draft) AttachFile(path string, stat fs.FileInfo) {
+	d.files = append(d.files, file{name: filepath.Base(path), size: stat.Size(), open: folder.FileAt(path, stat), mayChange: true})
 }
 
 // Describe sets the format, which is "" or didcrypt.FolderFormat, and the time of the file that was attached last. The time
@@ -142,10 +153,11 @@ func (d Draft) fileBytes() (sum int64) {
 // isLarge reports whether the draft can only go in parts.
 func (d Draft) isLarge() bool { return d.Bytes() > MaxWholeBytes }
 
-// read takes the files into memory. Of a large draft it takes only the digests, and only if a repeat needs them.
+// read takes the files into memory. Of a large draft it takes only the digests, if a repeat needs them or a file may change.
 func (d Draft) read(ctx context.Context, notify notice.Func) error {
-	isRepeatable := d.salt == "" && d.Bytes() <= MaxDraftBytes
-	if d.isLarge() && !isRepeatable {
+	isKept := !d.isLarge()
+	needsDigests := d.salt == "" || slices.ContainsFunc(d.files, func(f file) bool { return f.mayChange })
+	if d.Bytes() > MaxDraftBytes || (!isKept && !needsDigests) {
 		return nil
 	}
 	task := notify.Begin("reading", d.Bytes())
@@ -156,20 +168,20 @@ func (d Draft) read(ctx context.Context, notify notice.Func) error {
 		if f.open == nil {
 			continue
 		}
-		if !d.isLarge() {
+		if isKept {
 			f.content = make([]byte, 0, f.size)
 		}
 		for piece, err := range f.pieces(ctx) {
 			if err != nil {
 				return err
 			}
-			if !d.isLarge() {
+			if isKept {
 				f.content = append(f.content, piece...)
 			}
 			done += int64(len(piece))
 			task.Move("reading", done)
 		}
-		if !d.isLarge() {
+		if isKept {
 			f.open = nil
 		}
 	}
@@ -189,7 +201,7 @@ func (f *file) pieces(ctx context.Context) iter.Seq2[[]byte, error] {
 	}
 }
 
-var errChanged = errors.New("it has changed while it was read")
+var errChanged = folder.ErrChanged
 
 func (f *file) readPieces(ctx context.Context, yield func([]byte) bool) (err error) {
 	r := io.NopCloser(bytes.NewReader(f.content))
@@ -199,6 +211,10 @@ func (f *file) readPieces(ctx context.Context, yield func([]byte) bool) (err err
 		}
 	}
 	defer r.Close()
+	isFirst := f.checksum == nil
+	if opened, isOnDisk := r.(folder.File); isOnDisk && isFirst { // it may have grown since it was attached
+		f.size = max(f.size, opened.Size())
+	}
 	f.mediaType = mediaTypeOf(nil)
 	hash, check, buffer := sha256.New(), crc32.NewIEEE(), make([]byte, min(f.size, partBytes))
 	for left := f.size; left > 0; left -= partBytes {
@@ -219,8 +235,8 @@ func (f *file) readPieces(ctx context.Context, yield func([]byte) bool) (err err
 		}
 	}
 	more, err := io.Copy(io.Discard, io.LimitReader(r, 1))
-	isRewritten := f.checksum != nil && !bytes.Equal(f.checksum, check.Sum(nil))
-	if more > 0 || isRewritten {
+	isRewritten := !isFirst && !bytes.Equal(f.checksum, check.Sum(nil))
+	if isLonger := isFirst && more > 0; isLonger || isRewritten {
 		return errChanged
 	}
 	if f.checksum = check.Sum(nil); f.sum == nil {

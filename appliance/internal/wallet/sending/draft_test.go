@@ -1,8 +1,10 @@
 package sending
 
 import (
+	"cmp"
 	"crypto/ecdh"
 	"io"
+	"os"
 	"reflect"
 	"strings"
 	"testing"
@@ -84,7 +86,7 @@ func TestAFileMustNotChangeWhileItIsRead(t *testing.T) {
 		"other bytes": {"abd", "has changed"},
 		"shorter":     {"ab", "has changed"},
 		"empty":       {"", "has changed"},
-		"longer":      {"abcd", "has changed"},
+		"longer":      {"abcd", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var last error
@@ -133,4 +135,28 @@ func TestTooManyAttachmentsAreRefused(t *testing.T) {
 	wallettest.WantError(t, new(ownLetter).take(d), "")
 	d.Attach("a", nil)
 	wallettest.WantError(t, new(ownLetter).take(d), "at most 1000 attachments, and this one has 1001: attach their folder")
+}
+
+func TestALargeFileGoesAsOneVersionOrNotAtAll(t *testing.T) {
+	old := strings.Repeat("a", MaxWholeBytes+1)
+	for _, tt := range []struct{ name, first, second, want string }{
+		{"a growing log", old + "b", old + "bc", ""},
+		{"rewritten before it is read", "b" + old, "b" + old, ""},
+		{"rewritten meanwhile", old, "b" + old, "it has changed"},
+		{"cut meanwhile", old, old[1:], "it has changed"},
+	} {
+		path := wallettest.WriteFile(t, "log", old)
+		stat, err := os.Stat(path)
+		d := Draft{salt: "again"}
+		d.AttachFile(path, stat)
+		wallettest.WantError(t, cmp.Or(err, os.WriteFile(path, []byte(tt.first), 0o600), d.read(t.Context(), notice.Print), os.WriteFile(path, []byte(tt.second), 0o600)), "")
+		var got strings.Builder
+		for piece, failed := range d.files[0].pieces(t.Context()) {
+			got.Write(piece)
+			err = failed
+		}
+		if wallettest.WantError(t, err, tt.want); err == nil && got.String() != tt.first {
+			t.Errorf("%s: got %d bytes, want the %d of the first reading", tt.name, got.Len(), len(tt.first))
+		}
+	}
 }

@@ -102,13 +102,18 @@ class DroppedFolder {
     await Promise.race([this.#reading, new Promise((resolve) => { signal.addEventListener('abort', resolve); })]);
     signal.throwIfAborted();
     const filled = this.#files().filter(({ content }) => content.file.size > 0);
+    const sent = (/** @type {Chosen} */ content) => this.keepsPositions ? content.original : fileToSend(content);
+    /** @type {Map<string, number>} */
+    const checksums = new Map();
     await inBatches(filled, signal, async ({ path, content }) => {
-      await content.file.slice(0, 1).arrayBuffer().catch(() => {
+      checksums.set(path, await checksumOf(sent(content), signal).catch(() => {
+        signal.throwIfAborted();
         throw this.#unreadable(path, ' It may have been moved or changed. Remove the folder here, and drop it again.');
-      });
+      }));
     });
-    const entries = this.#members.map(({ path, modified, content }) => ({ path, isFolder: !content, bytes: content?.file.size ?? 0, modified }));
-    const contents = filled.map(({ content }) => this.keepsPositions ? content.original : fileToSend(content));
+    const entries = this.#members.map(({ path, modified, content }) => (
+      { path, isFolder: !content, bytes: content?.file.size ?? 0, checksum: checksums.get(path) ?? 0, modified }));
+    const contents = filled.map(({ content }) => sent(content));
     return { listing: { name: this.name, modified: this.#modified, entries }, contents };
   }
 
@@ -129,6 +134,35 @@ class DroppedFolder {
     }
     return [...notes, { text: `The GPS position is removed from ${someOf(located)}.`, isWarning: false, choice: ['Keep the positions', toggle] }];
   }
+}
+
+const CRC_TABLE = Int32Array.from({ length: 256 }, (_, crc) => {
+  for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? 0xedb88320 ^ (crc >>> 1) : crc >>> 1;
+  return crc;
+});
+
+/**
+ * Returns the CRC-32, which a ZIP has before the content.
+ * @param {Blob} file
+ * @param {AbortSignal} signal
+ */
+async function checksumOf(file, signal) {
+  const pieceBytes = 1 << 20;
+  let crc = -1;
+  for (let start = 0; start < file.size; start += pieceBytes) {
+    signal.throwIfAborted();
+    crc = withBytes(crc, new Uint8Array(await file.slice(start, start + pieceBytes).arrayBuffer()));
+  }
+  return ~crc >>> 0;
+}
+
+/**
+ * @param {number} crc
+ * @param {Uint8Array} bytes
+ */
+function withBytes(crc, bytes) {
+  for (let i = 0; i < bytes.length; i++) crc = CRC_TABLE[(crc ^ bytes[i]) & 0xff] ^ (crc >>> 8);
+  return crc;
 }
 
 /** @param {{path: string}[]} files */

@@ -25,7 +25,7 @@
  *   command: {version: string, run: string}, offline: boolean, link: string, maxDraftBytes: number, maxAttachments: number,
  *   maxFolderEntries: number, maxFolderDepth: number, contactFlags: string}} State
  * @typedef {{name: string, bytes: number, modified: number}} DraftFile
- * @typedef {{name: string, modified: number, entries: {path: string, isFolder: boolean, bytes: number, modified: number}[]}} DraftFolder
+ * @typedef {{name: string, modified: number, entries: {path: string, isFolder: boolean, bytes: number, checksum: number, modified: number}[]}} DraftFolder
  *
  * @typedef {object} Calls The argument and the result of each call.
  * @property {[{search: string, onlyNew: boolean, count: number, open: string, withIDs: boolean, isVisible: boolean}, State]} state

@@ -12,14 +12,22 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sending"
 )
 
-// FlagFurtherFiles gives each further file of a pattern, as in --attach *.jpg, a flag of its own. args begins with send or
-// reply. isFound reports whether there was such a file, and the caller must then call IgnoreInput.
+// Line is the command line of send or reply.
+type Line struct {
+	// Words are for the parser. Each further file of a pattern, as in --attach *.jpg, has a flag of its own.
+	Words []string
+
+	typed []string
+	text  int // the index of the text, or 0 if there is none or it follows "--"
+}
+
+// ReadLine reads args, which begins with send or reply.
 //
-// A word is such a file only if it directly follows an attached file, and is a plain file in the same folder. The recipient
+// A word is a further file only if it directly follows an attached file, and is a plain file in the same folder. The recipient
 // and the words after "--" never are. Any other path in that place is an error, and so are too many files, for which the
 // parser would need hundreds of megabytes.
-func FlagFurtherFiles(args []string, takesValue func(flag string) bool) (flagged []string, isFound bool, err error) {
-	flagged = slices.Clone(args)
+func ReadLine(args []string, takesValue func(flag string) bool) (Line, error) {
+	l := Line{Words: slices.Clone(args), typed: args}
 	var attached string // the word before this one, if that is attached
 	var count int
 	var hasRecipient bool
@@ -39,21 +47,45 @@ func FlagFurtherFiles(args []string, takesValue func(flag string) bool) (flagged
 		case !hasRecipient:
 			hasRecipient = true
 		case before == "" || !namesPath(word):
+			l.text = i
 		case isFileBeside(word, before):
-			flagged[i], attached, isFound = "--attach="+word, word, true
+			l.Words[i], attached = "--attach="+word, word
 		default:
-			return nil, false, fmt.Errorf("nothing was sent, because %s is ambiguous: only a plain file that follows a file of the same folder is attached; "+
-				"to attach it, write --attach %s; to send it as the text, put it at the end, after --", displayname.Quote(word), terminal.ShellWord(word))
+			return l, fmt.Errorf("nothing was sent, because %s is ambiguous: only a plain file that follows a file of the same folder is attached; "+
+				"to attach it, write --attach %s; %s", displayname.Quote(word), terminal.ShellWord(word), asText)
 		}
 		if attached != "" {
 			count++
 		}
 	}
-	return flagged, isFound, sending.CheckCount(count)
+	return l, sending.CheckCount(count)
 }
 
-// IgnoreInput keeps standard input from being the text, unless the text is "-".
-func (f *MessageFlags) IgnoreInput() { f.ignoresInput = true }
+const asText = "to send it as the text, put it at the end, after --"
+
+// SetLine must be called before Run.
+func (f *MessageFlags) SetLine(l Line) { f.line = l }
+
+// hasBareText reports whether the line has a text that does not follow "--".
+func (l Line) hasBareText() bool { return l.text > 0 && l.typed[l.text] != standardInput }
+
+// withoutText returns the line without its bare text.
+func (l Line) withoutText() Line {
+	return Line{typed: slices.Delete(slices.Clone(l.typed), l.text, l.text+1)}
+}
+
+// command returns the line for a shell, with further flags. It keeps all others, so that it reveals no more than the typed one.
+func (l Line) command(flags ...string) string {
+	end := slices.Index(l.typed, "--")
+	if end < 0 {
+		end = len(l.typed)
+	}
+	command := "holdmail"
+	for _, word := range slices.Concat(l.typed[:end], flags, l.typed[end:]) {
+		command += " " + terminal.ShellWord(word)
+	}
+	return command
+}
 
 // namesPath also reports true for a pattern that has a match on Windows, where nobody can tell whether it was in quotes.
 func namesPath(word string) bool {

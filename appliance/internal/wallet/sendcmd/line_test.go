@@ -35,17 +35,16 @@ func TestOnlyAFileBesideAnAttachedOneIsAttached(t *testing.T) {
 		"ann --attach - a":          ambiguous,
 		"ann hi --attach a b sub c": ambiguous,
 	} {
-		args, isFound, err := FlagFurtherFiles(strings.Fields("send "+line), func(flag string) bool { return flag != "--again" })
+		l, err := ReadLine(strings.Fields("send "+line), func(flag string) bool { return flag != "--again" })
 		if want == ambiguous {
 			wallettest.WantError(t, err, ambiguous)
 			continue
 		}
-		wantFound := want != same
-		if !wantFound {
+		if want == same {
 			want = line
 		}
-		if got := strings.Join(args, " "); got != "send "+want || isFound != wantFound || err != nil {
-			t.Errorf("%s: got %q, %t, %v; want %q, %t", line, got, isFound, err, want, wantFound)
+		if got := strings.Join(l.Words, " "); got != "send "+want || err != nil {
+			t.Errorf("%s: got %q, %v; want %q", line, got, err, want)
 		}
 	}
 }
@@ -53,7 +52,7 @@ func TestOnlyAFileBesideAnAttachedOneIsAttached(t *testing.T) {
 func TestTooManyFilesAreRefusedBeforeTheParser(t *testing.T) {
 	for count, want := range map[int]string{1000: "", 4000: fmt.Sprint("this one has ", 4000)} {
 		args := append([]string{"send", "ann"}, slices.Repeat([]string{"--attach", "a"}, count)...)
-		_, _, err := FlagFurtherFiles(args, func(string) bool { return true })
+		_, err := ReadLine(args, func(string) bool { return true })
 		wallettest.WantError(t, err, want)
 	}
 }
