@@ -24,7 +24,7 @@ var ErrNotDeleted = errors.New("nothing is deleted, because a read is still prin
 type Letters interface {
 	// Links returns the argument of Claim, and whether the envelope opens.
 	Links(Entry) (files [][]didcrypt.PartLink, opens bool)
-	// SavedFiles returns the plain files in FilesOf that are still as they were saved.
+	// SavedFiles returns the plain files in FilesOf that were lately seen to be as they were saved.
 	SavedFiles(Entry) []fs.FileInfo
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -203,7 +204,7 @@ func TestAnInterruptedDeleteReadsNoMoreParts(t *testing.T) {
 		save(t, in, parts[0], "letter")
 		entries, errNew := in.NewExcept(nil)
 		ctx, cancel := context.WithCancel(t.Context())
-		deleted, errDelete := in.Delete(ctx, entries, func(inbox.Entry) ([][]didcrypt.PartLink, bool) {
+		deleted, errDelete := in.Delete(ctx, entries, linksOf(func(inbox.Entry) ([][]didcrypt.PartLink, bool) {
 			if isInterrupted {
 				cancel()
 			}
@@ -242,6 +243,6 @@ func TestAnEntryWithoutAWholeArrivalHasTheTimeOfItsFile(t *testing.T) {
 type linksOf func(inbox.Entry) ([][]didcrypt.PartLink, bool)
 
 func (f linksOf) Links(e inbox.Entry) ([][]didcrypt.PartLink, bool) { return f(e) }
-func (linksOf) SavedFiles(inbox.Entry) []fs.FileInfo { return nil }
+func (linksOf) SavedFiles(inbox.Entry) []fs.FileInfo                { return nil }
 
 var noLinks = linksOf(func(inbox.Entry) ([][]didcrypt.PartLink, bool) { return nil, true })

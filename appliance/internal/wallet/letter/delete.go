@@ -5,31 +5,48 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
 )
 
 // Delete is Inbox.Delete with the parts and the files of the letters.
 func (o *Opener) Delete(ctx context.Context, entries []inbox.Entry) (deleted int, err error) {
-	return o.Inbox.Delete(ctx, entries, deletion{o})
+	d := deletion{o, map[string][]fs.FileInfo{}}
+	for _, e := range entries { // a read must not wait while large files are compared
+		if ctx.Err() == nil && paths.IsTaken(o.Inbox.FilesOf(e)) {
+			d.saved[e.ID] = o.savedFiles(e)
+		}
+	}
+	return o.Inbox.Delete(ctx, entries, d)
 }
 
 // deletion implements inbox.Letters.
-type deletion struct{ *Opener }
+type deletion struct {
+	*Opener
+	saved map[string][]fs.FileInfo // by the id of the entry
+}
 
 func (d deletion) Links(e inbox.Entry) ([][]didcrypt.PartLink, bool) {
 	r := d.skim(e)
 	return linksIn(r.opened.Message.Attachments), r.opens() // the parts of a letter that does not open expire as loose parts
 }
 
-func (d deletion) SavedFiles(e inbox.Entry) (saved []fs.FileInfo) {
-	for i, a := range d.read(e).opened.Message.Attachments {
-		head := inbox.Attachment{Inbox: d.Inbox, Letter: e, Index: i, Name: a.Filename}
+func (d deletion) SavedFiles(e inbox.Entry) []fs.FileInfo {
+	if saved, ok := d.saved[e.ID]; ok {
+		return saved
+	}
+	return d.savedFiles(e) // the entry has got its number since
+}
+
+func (o *Opener) savedFiles(e inbox.Entry) (saved []fs.FileInfo) {
+	for i, a := range o.read(e).opened.Message.Attachments {
+		head := inbox.Attachment{Inbox: o.Inbox, Letter: e, Index: i, Name: a.Filename}
 		var file content = inbox.Inline{Attachment: head, Content: a.Content}
 		if links := a.Parts(); links != nil {
 			file = inbox.Joined{Attachment: head, Bytes: (&Parts{links: links}).Bytes()}
 		}
-		if stat, err := os.Lstat(file.Find(d.Inbox.FilesOf(e))); err == nil {
+		if stat, err := os.Lstat(file.Find(o.Inbox.FilesOf(e))); err == nil {
 			saved = append(saved, stat)
 		}
 	}

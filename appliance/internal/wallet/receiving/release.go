@@ -24,8 +24,12 @@ var errNoRoom = errors.New("parts of a file stay at the relay, because there is 
 // settle fetches the parts that letters lack and the declined messages, as far as they fit. It removes the parts that need
 // not stay at the relay.
 func (v *visit) settle(ctx context.Context) error {
-	v.wanted = v.lackingThatFit()
-	if v.wantDeclined(); len(v.wanted) > 0 {
+	if v.wanted = v.declinedThatFit(); len(v.wanted) > 0 {
+		if err := v.fetchMail(ctx, "", 0); err != nil {
+			return err
+		}
+	}
+	if v.wanted = v.lackingThatFit(); len(v.wanted) > 0 {
 		if err := v.fetchMail(ctx, "", 0); err != nil {
 			return err
 		}

@@ -45,12 +45,12 @@ func (v *visit) takesMessage(ctx context.Context, e inbox.Entry, m client.Messag
 	return false
 }
 
-// wantDeclined lets the next pass download the declined messages that fit by now, or may be from a contact.
-func (v *visit) wantDeclined() {
+// declinedThatFit returns the declined messages for which the disk has room by now, or that may be from a contact.
+func (v *visit) declinedThatFit() map[string]bool {
 	if !slices.ContainsFunc(v.left.Parts, isDeclined) {
-		return
+		return nil
 	}
-	spare, isContact := inbox.RoomAt(string(v.inbox)).Spare, map[string]bool{}
+	spare, isContact, wanted := inbox.RoomAt(string(v.inbox)).Spare, map[string]bool{}, map[string]bool{}
 	for _, c := range v.offlineOpener().Contacts.List {
 		isContact[inbox.SenderKey(c.DID)] = true
 	}
@@ -58,11 +58,12 @@ func (v *visit) wantDeclined() {
 		switch cost := inbox.CostOf(p.Bytes); {
 		case !p.IsDeclined:
 		case isContact[p.Sender] && (p.IsProved || time.Since(p.Fetched).Abs() > lookupInterval):
-			v.wanted[p.ID] = true
+			wanted[p.ID] = true
 		case cost <= spare:
-			v.wanted[p.ID], spare = true, spare-cost
+			wanted[p.ID], spare = true, spare-cost
 		}
 	}
+	return wanted
 }
 
 func isDeclined(p inbox.LeftPart) bool { return p.IsDeclined }
