@@ -22,6 +22,7 @@ func TestOnlyAPipeThatIsMadeForSendIsRefused(t *testing.T) {
 		{`echo data | HOLDMAIL_DELIVERY_ID=1 "$0" send ben hook`, "", "hook"},
 		{`cat list | while read -r line; do holdmail send ben "$line"; done`, "", "a|b"},
 		{`while read -r line; do holdmail send ben --attach f; done <list && holdmail send ben end`, "", "||end"},
+		{`echo data | setsid -w "$0" send ben ssh`, "", "ssh"},
 		{`true | { cat; late send ben cron; }`, "", "cron"},
 	} {
 		shell := ann.command()

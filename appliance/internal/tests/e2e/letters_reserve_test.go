@@ -59,7 +59,7 @@ func TestTheInboxGetsWhatAFullDiskHasRefused(t *testing.T) {
 	visit := func() string {
 		return string(wallettest.Ask[json.RawMessage](t, page, "state", map[string]any{"count": 9, "isVisible": true}))
 	}
-	eventually(t, time.Minute, func() (bool, string) { state := visit(); return strings.Contains(state, "make room: 1"), state })
+	eventually(t, time.Minute, func() (bool, string) { state := visit(); return strings.Contains(state, "make room"), state })
 	makeRoom()
 	ben.must(t, "send", string(ann.to.DID), "Have you got it?")
 	eventually(t, 2*time.Minute, func() (bool, string) {

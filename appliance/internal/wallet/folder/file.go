@@ -28,17 +28,25 @@ type File struct {
 func (f File) Size() int64 { return f.size }
 
 // FileAt returns a function that opens a File. It refuses what has replaced the listed one, which may be a link to anywhere.
+// Before the first reading no bytes can be compared, so until then the file may only grow.
 func FileAt(path string, listed fs.FileInfo) func() (io.ReadCloser, error) {
+	wasOpened := false
 	return func() (io.ReadCloser, error) {
 		f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe must not block
 		if err != nil {
 			return nil, err
 		}
 		now, err := f.Stat()
-		if err != nil || !os.SameFile(now, listed) {
+		if err != nil {
 			f.Close()
-			return nil, cmp.Or(err, ErrChanged)
+			return nil, err
 		}
+		isRewritten := !wasOpened && now.Size() == listed.Size() && !now.ModTime().Equal(listed.ModTime())
+		if isRewritten || now.Size() < listed.Size() || !os.SameFile(now, listed) {
+			f.Close()
+			return nil, ErrChanged
+		}
+		wasOpened = true
 		return File{io.LimitReader(f, now.Size()), f, f, now.Size()}, nil
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestAFileThatChangesGoesAsOneVersionOrNotAtAll(t *testing.T) {
@@ -20,8 +21,9 @@ func TestAFileThatChangesGoesAsOneVersionOrNotAtAll(t *testing.T) {
 		content string
 		want    string // "" for ErrChanged
 	}{
-		{"rewritten after the listing", 1, "longer", "longer"},
-		{"cut after the listing", 1, "x", "x"},
+		{"longer than it was listed", 1, "longer", "longer"},
+		{"rewritten after the listing", 1, "Xbc", ""},
+		{"emptied after the listing", 1, "", ""},
 		{"a growing log", 2, "abcdef", "abc"},
 		{"touched", 2, "abc", "abc"},
 		{"rewritten", 2, "abX", ""},
@@ -29,7 +31,8 @@ func TestAFileThatChangesGoesAsOneVersionOrNotAtAll(t *testing.T) {
 		{"cut", 2, "ab", ""},
 	} {
 		top := t.TempDir()
-		errWrite := os.WriteFile(filepath.Join(top, "a"), []byte("abc"), 0o600)
+		path := filepath.Join(top, "a")
+		errWrite := errors.Join(os.WriteFile(path, []byte("abc"), 0o600), os.Chtimes(path, time.Time{}, time.Unix(1e9, 0)))
 		entries, errList := Lister{}.List(top)
 		if err := errors.Join(errWrite, errList); err != nil {
 			t.Fatal(err)
@@ -37,7 +40,7 @@ func TestAFileThatChangesGoesAsOneVersionOrNotAtAll(t *testing.T) {
 		open, openings := entries[0].Open, 0
 		entries[0].Open = func() (io.ReadCloser, error) {
 			if openings++; openings == tt.opening {
-				os.WriteFile(filepath.Join(top, "a"), []byte(tt.content), 0o600)
+				os.WriteFile(path, []byte(tt.content), 0o600)
 			}
 			return open()
 		}

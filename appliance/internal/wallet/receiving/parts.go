@@ -36,15 +36,15 @@ type claimant struct {
 type gatherer struct {
 	account
 
-	refusals sync.Map // maps the URL of each relay to the time at which it has last refused mail for lack of room
-	declines declines
+	refusals sync.Map    // maps the URL of each relay to the time at which it has last refused mail for lack of room
+	declined sync.Map    // has the mailboxes of noteDeclined
 	hasTold  atomic.Bool // the user was told of loose parts, and there have been some ever since
 
 	mu             sync.Mutex // guards the rest, for the length of a call of gather or review
 	files          paths.Watch
 	linkless       map[string]bool // the ids of the entries that link to no part
 	dropped        time.Time       // when review has last dropped parts, or zero
-	toldOfDeclines time.Time
+	toldOfDeclined time.Time
 	hasWarned      bool // the user was warned of the present failure
 }
 

@@ -52,7 +52,7 @@ func TestOnAFullDiskATextPassesThePartsBeforeIt(t *testing.T) {
 		r.wantFetched(t, "", "#1")
 		relay.deposit(letter, r.letterWith(file))
 		stdout, stderr := r.fetch(t, "--json")
-		wallettest.WantSaid(t, stderr, "messages that come once you make room: 1")
+		wallettest.WantSaid(t, stderr, waitsForRoom)
 		if got, want := filesIn(t, stdout), "#2 it is incomplete, with 4 of 4 parts missing #3 "+scan; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}

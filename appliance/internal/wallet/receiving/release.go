@@ -42,12 +42,12 @@ func (v *visit) settle(ctx context.Context) error {
 	for _, p := range v.left.Parts {
 		switch letter := v.lacking[p.ID]; {
 		case p.IsDeclined:
-			v.waiting[p.ID] = true
+			v.awaitsRoom = true
 		case letter.id == "", fitting[p.ID] && !v.isFull:
 		case letter.isOfContact:
 			err = fmt.Errorf("%w in %s", errNoRoom, v.inbox)
 		default:
-			v.waiting[letter.id] = true
+			v.awaitsRoom = true
 		}
 	}
 	return err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
@@ -33,7 +32,7 @@ func (v *visit) takesMessage(ctx context.Context, e inbox.Entry, m client.Messag
 		return answer.result()
 	}
 	l := opener.SenderOf(e, []byte(m.Envelope))
-	if l.Contact != "" {
+	if l.Contact != "" || l.From.Canonical() == v.owner.DID().Canonical() {
 		return true
 	}
 	sender, declined := l.From, leftOf(e, m)
@@ -68,37 +67,29 @@ func (v *visit) declinedThatFit() map[string]bool {
 
 func isDeclined(p inbox.LeftPart) bool { return p.IsDeclined }
 
-// declines counts the messages of strangers that wait for room, wholly or with their parts. It is safe for concurrent use.
-type declines struct {
-	mu     sync.Mutex     // guards counts
-	counts map[string]int // by mailbox
+// noteDeclined records whether mail of strangers waits in a mailbox for room, wholly or with its parts.
+func (g *gatherer) noteDeclined(mailbox string, waits bool) {
+	if waits {
+		g.declined.Store(mailbox, true)
+	} else {
+		g.declined.Delete(mailbox)
+	}
 }
 
-func (d *declines) note(mailbox string, count int) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.counts == nil {
-		d.counts = map[string]int{}
+func (g *gatherer) hasDeclined() bool {
+	for range g.declined.Range {
+		return true
 	}
-	d.counts[mailbox] = count
-}
-
-func (d *declines) sum() (sum int) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, count := range d.counts {
-		sum += count
-	}
-	return sum
+	return false
 }
 
 // tellOfDeclined warns once a day.
 func (g *gatherer) tellOfDeclined() {
-	count, now := g.declines.sum(), time.Now().Round(0) // the wall clock also runs while the computer sleeps
-	if count == 0 || now.Sub(g.toldOfDeclines).Abs() < 24*time.Hour {
+	now := time.Now().Round(0) // the wall clock also runs while the computer sleeps
+	if !g.hasDeclined() || now.Sub(g.toldOfDeclined).Abs() < 24*time.Hour {
 		return
 	}
-	g.toldOfDeclines = now
-	g.Notify.While("declined", func() bool { return g.declines.sum() > 0 }).Warn(
-		"mail from strangers waits at the relay, and may expire there, because the disk of %s is nearly full; messages that come once you make room: %d", g.inbox, count)
+	g.toldOfDeclined = now
+	g.Notify.While("declined", g.hasDeclined).Warn(
+		"mail from strangers waits at the relay until you make room on the disk of %s; it may expire there, or fill your mailbox", g.inbox)
 }

@@ -29,7 +29,7 @@ func withBytes(size int) func(*didcrypt.Message) {
 	return with(didcrypt.Attachment{Filename: "a", Content: make([]byte, size)})
 }
 
-const waitsForRoom = "messages that come once you make room: "
+const waitsForRoom = "until you make room"
 
 func TestStrangersLeaveTheReserveFree(t *testing.T) {
 	r, relay := readerAtRelay(t, 10_000)
@@ -63,16 +63,17 @@ func TestMailThatWaitsForRoomIsDownloadedOnceAndStaysUnread(t *testing.T) {
 	r.wantFetched(t, "", "#1 "+content)
 	relay.change(func() { relay.served = nil })
 	_, said := r.fetch(t, "")
-	wallettest.WantSaid(t, said, waitsForRoom+"2")
+	wallettest.WantSaid(t, said, waitsForRoom)
 	relay.want(t, 0, 2)
 	if read := relay.state().readUpTo; read != "" {
 		t.Errorf("the mail up to %s counts as read, want none", read)
 	}
 	r.replace("ben", ben.DID())
-	r.wantFetched(t, "", "#2")
-	relay.want(t, 1, 1)
+	relay.deposit(string(r.seal(r.Identity, "the disk is full")))
+	r.wantFetched(t, "", "#2 #3")
+	relay.want(t, 2, 1)
 	makeRoom()
-	r.wantFetched(t, "", "#3")
+	r.wantFetched(t, "", "#4")
 	relay.want(t, 1, 0)
 	r.wantNames(t, "left/*", 0)
 }

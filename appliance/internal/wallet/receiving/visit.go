@@ -38,7 +38,7 @@ type visit struct {
 	isMistaken bool                // the last pass has skipped a message that is not the saved one
 	isFull     bool                // the disk has no room for further parts
 	lacking    map[string]claimant // for the parts that the inbox lacks, the letter that links to each
-	waiting    map[string]bool     // the ids of the strangers' letters that wait for room
+	awaitsRoom bool                // a stranger's message or its parts stay at the relay
 	wanted     map[string]bool     // the ids of the parts that the next pass downloads again
 }
 
@@ -47,7 +47,6 @@ func (v *visit) run(ctx context.Context, mailbox string, from cursor, wait time.
 	saved := v.inbox.LeftIn(mailbox)
 	before := cmp.Or(from.unsaved, &saved)
 	v.left.Parts = slices.Clone(before.Parts)
-	v.waiting = map[string]bool{}
 	v.sorter.store.TakesPart = v.takesPart
 	v.sorter.store.TakesMessage = func(e inbox.Entry, m client.Message) bool { return v.takesMessage(ctx, e, m) }
 	err := v.fetchMail(ctx, from.after, wait)
@@ -60,8 +59,8 @@ func (v *visit) run(ctx context.Context, mailbox string, from cursor, wait time.
 		defer cancel()
 		v.take(ctx, v.left.Parts) // a failure only repeats downloads
 	}
-	if err == nil || len(v.waiting) > 0 {
-		v.gatherer.declines.note(mailbox, len(v.waiting))
+	if err == nil || v.awaitsRoom {
+		v.gatherer.noteDeclined(mailbox, v.awaitsRoom)
 	}
 	if len(v.left.Parts) > len(before.Parts) {
 		v.sorter.store.MarkUsed()

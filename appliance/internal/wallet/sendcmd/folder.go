@@ -87,11 +87,9 @@ func (a *attacher) list(path string, stat fs.FileInfo) ([]folder.Entry, error) {
 	}
 	entries, err := lister.List(path)
 	suitsTar := slices.ContainsFunc([]error{folder.ErrTooMany, folder.ErrTooDeep, folder.ErrLink, folder.ErrPrivate}, func(e error) bool { return errors.Is(err, e) })
-	if !suitsTar || a.Anonymous { // an archive tells names, times and positions
+	// An archive tells names, times and positions, and nobody knows where it would find a hard link to a key.
+	if !suitsTar || a.Anonymous || slices.ContainsFunc(lister.Private, hasHardLink) {
 		return entries, withEntry(err)
-	}
-	if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Err == folder.ErrPrivate { // it may be a hard link
-		private = append(private, path+"/"+failed.Path)
 	}
 	return nil, fmt.Errorf("%w; attach the folders in it one by one, or send an archive without your keys, and without what its links lead to: "+
 		"tar cf - %s-C %s . | holdmail send NAME --attach - --name %s",

@@ -60,7 +60,6 @@ func TestTheAdvisedArchiveHasNoKeys(t *testing.T) {
 		"only the keys": func(string) error { return nil },
 		"a link":        func(home string) error { return os.Symlink(".config", home+"/.a") },
 		"too deep":      func(home string) error { return os.MkdirAll(home+strings.Repeat("/.a", 40), 0o700) },
-		"a hard link":   func(home string) error { return os.Link(home+"/k[1]/id.json", home+"/.a.json") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			u, home := newUser(t), tree(t, "notes", ".config/holdmail/secret", "k[1]/id-old-1.json", "k1/id.json")
@@ -74,9 +73,11 @@ func TestTheAdvisedArchiveHasNoKeys(t *testing.T) {
 			if got, want := string(listed), "./k1/id.json\n./notes\n"; got != want || err != nil {
 				t.Errorf("tar cf%s has %q, %v; want %q", archive, got, err, want)
 			}
-			u.Anonymous = true
-			if err := u.run(t, "send", "ann", "--attach", home); err == nil || strings.Contains(err.Error(), "tar cf") {
-				t.Errorf("anonymous: got %v, want a refusal without an archive", err)
+			for _, u.Anonymous = range []bool{true, false} {
+				if err := u.run(t, "send", "ann", "--attach", home); err == nil || strings.Contains(err.Error(), "tar cf") {
+					t.Errorf("anonymous: %t, or else with a hard link: got %v, want a refusal without an archive", u.Anonymous, err)
+				}
+				os.Link(u.Identity, home+"/z")
 			}
 		})
 	}

@@ -17,6 +17,9 @@ func isOwnPipe(f *os.File) bool {
 	if stat, err := f.Stat(); err != nil || stat.Mode()&fs.ModeNamedPipe == 0 {
 		return false
 	}
+	if session, _ := unix.Getsid(0); session == os.Getpid() { // sshd or cron has made the pipe
+		return false
+	}
 	parent := fmt.Sprintf("/proc/%d/fd/", os.Getppid())
 	pipe, errOwn := os.Readlink(fmt.Sprint("/proc/self/fd/", f.Fd()))
 	files, errParent := os.ReadDir(parent)

@@ -142,8 +142,8 @@ func TestALargeFileGoesAsOneVersionOrNotAtAll(t *testing.T) {
 	for _, tt := range []struct{ name, first, second, want string }{
 		{"a growing log", old + "b", old + "bc", ""},
 		{"rewritten before it is read", "b" + old, "b" + old, ""},
-		{"rewritten meanwhile", old, "b" + old, "it has changed"},
-		{"cut meanwhile", old, old[1:], "it has changed"},
+		{"rewritten meanwhile", old + "b", "b" + old, "it has changed"},
+		{"cut meanwhile", old + "b", old, "it has changed"},
 	} {
 		path := wallettest.WriteFile(t, "log", old)
 		stat, err := os.Stat(path)

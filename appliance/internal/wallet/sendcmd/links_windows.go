@@ -1,0 +1,5 @@
+package sendcmd
+
+import "io/fs"
+
+func hasHardLink(fs.FileInfo) bool { return false }
