@@ -31,7 +31,7 @@ var (
 	moviesScript string
 )
 
-// AttachingScript returns the script with which a page takes a sender's files, removes their positions, and makes smaller
+// AttachingScript returns the script with which a page takes a sender's files, removes their metadata, and makes smaller
 // copies of photos.
 func AttachingScript() string {
 	return scannerScript + metadataScript + picturesScript + moviesScript + photosScript + shrinkingScript + filesScript + positionsScript

@@ -1,6 +1,6 @@
-// Keeps a picture or video from telling where it was taken, unless its sender wants that.
+// Keeps a picture or video from telling where it was taken and by whom, unless its sender wants that.
 /* global scanForPositions, readerOf, patched */
-/* exported checkPosition, positionsChecked, fileToSend, positionNoteOf */
+/* exported checkPosition, positionsChecked, fileToSend, positionNoteOf, mayGoUnclean */
 'use strict';
 
 /**
@@ -10,8 +10,9 @@
  * @property {Position} [position] is set once the original has been checked
  *
  * @typedef {object} Position
- * @property {File} [without] the original without its position, if it has one
- * @property {boolean} isUnchecked a position may be left
+ * @property {File} [without] the original without its metadata, if it has any
+ * @property {boolean} isUnclean metadata may be left
+ * @property {boolean} [isAccepted] the sender has agreed to that
  * @property {boolean} isKept
  *
  * @typedef {{text: string, isWarning: boolean, choice?: [string, () => void]}} PositionNote
@@ -32,10 +33,10 @@ function checkPosition(chosen) {
  */
 async function positionOf(file) {
   try {
-    const { patches, isUnchecked } = await scanForPositions(file, readerOf(file));
-    return { without: patches.length > 0 ? patched(file, patches) : undefined, isUnchecked, isKept: false };
+    const { patches, isUnclean } = await scanForPositions(file, readerOf(file));
+    return { without: patches.length > 0 ? patched(file, patches) : undefined, isUnclean, isKept: false };
   } catch { // as for lack of memory
-    return { isUnchecked: true, isKept: false };
+    return { isUnclean: true, isKept: false };
   }
 }
 
@@ -50,19 +51,30 @@ function fileToSend({ original, file, position }) {
 }
 
 /**
+ * Asks once whether the files that cannot be cleaned may go, and reports whether all may.
+ * @param {Chosen[]} files which have been checked
+ */
+function mayGoUnclean(files) {
+  const open = files.flatMap(({ original, file, position }) =>
+    file === original && position?.isUnclean && !position.isKept && !position.isAccepted ? { name: file.name, position } : []);
+  const names = open.slice(0, 3).map(({ name }) => name).join(', ') + (open.length > 3 ? ` and ${open.length - 3} more` : '');
+  if (open.length > 0 && !confirm(`${names} cannot be cleaned, and may tell where it was taken and by whom. Send it anyway?`)) return false;
+  for (const { position } of open) position.isAccepted = true;
+  return true;
+}
+
+/**
  * Returns what a page says of a file's position, and the label and the effect of any button for it.
  * @param {Chosen} chosen
  * @returns {PositionNote | undefined}
  */
 function positionNoteOf({ original, file, position }) {
-  const removed = { text: 'The GPS position is removed.', isWarning: false };
+  const removed = { text: 'Any GPS position is removed, with other metadata.', isWarning: false };
+  const unclean = { text: 'This file cannot be cleaned, and may tell where it was taken and by whom.', isWarning: true };
   if (!position) return undefined;
   if (file !== original) return position.without && removed;
-  if (!position.without) {
-    return position.isUnchecked ? { text: 'This file could not be checked for a GPS position, and may tell where it was taken.', isWarning: true } : undefined;
-  }
+  if (!position.without) return position.isUnclean ? unclean : undefined;
   const toggle = () => { position.isKept = !position.isKept; };
-  if (position.isKept) return { text: 'The GPS position is kept, so this file tells where it was taken.', isWarning: true, choice: ['Remove the position', toggle] };
-  const partly = { text: 'A GPS position is removed. The rest could not be checked, and may tell where it was taken.', isWarning: true };
-  return { ...position.isUnchecked ? partly : removed, choice: ['Keep the position', toggle] };
+  if (position.isKept) return { text: 'Any GPS position is kept, with all other metadata.', isWarning: true, choice: ['Remove the position', toggle] };
+  return { ...position.isUnclean ? unclean : removed, choice: ['Keep the position', toggle] };
 }

@@ -93,7 +93,7 @@ func TestTheFormIsAccessibleInEachState(t *testing.T) {
 
 	photo, _ := locatedPhoto(t)
 	b.write(t, s.link, "The garden", savedAs(t, "roses.jpg", photo), savedAs(t, "gate.jpg", photo), savedAs(t, "pond.avi", noiseOf(9000)))
-	b.sees(t, "form", "could not be checked")
+	b.sees(t, "form", "cannot be cleaned")
 	b.click(t, "li:nth-child(2) .position button")
 	checkViews(t, b, "positions", [][]string{{"1100", "light"}, {"360", "light"}, {"320", "dark"}})
 

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"testing"
 	"time"
@@ -20,7 +21,7 @@ func checkFormPositions(t *testing.T, b *tab) {
 
 	files := []string{savedAs(t, "a.jpg", photo), savedAs(t, "b.jpg", photo), savedAs(t, "c.mp4", video), savedAs(t, "d.avi", noiseOf(partBytes)), savedAs(t, "e.txt", []byte("e"))}
 	b.write(t, s.link, "asked", files...)
-	b.sees(t, "li:nth-child(4) .position", "could not be checked")
+	b.sees(t, "li:nth-child(4) .position", "cannot be cleaned")
 	b.sees(t, "li:nth-child(3) .position", "position is removed", "Keep the position")
 	b.click(t, "li:nth-child(4) button")
 	b.do(t, "choose", savedAs(t, "filler", make([]byte, partBytes)))
@@ -37,6 +38,20 @@ func checkFormPositions(t *testing.T, b *tab) {
 	s.wantPosts(t, "mpp=ppppm")
 	s.ann.readsFiles(t, "asked", plainPhoto, photo, plainVideo, []byte("e"), make([]byte, partBytes))
 	wantContent(t, files[0], photo)
+}
+
+func checkFormUncleanFile(t *testing.T, b *tab) {
+	s, gif := newFormSite(t), []byte("GIF89a")
+	b.write(t, s.link, "joke", savedAs(t, "a.gif", gif))
+	b.answerQuestions(t, false)
+	b.click(t, "#send", "did not get through", "Your draft stays")
+	s.wantPosts(t, "")
+	b.answerQuestions(t, true)
+	s.after(0, refuseWith(http.StatusTooManyRequests, `{"error":"mailbox full"}`))
+	b.click(t, "#send", "mailbox is full")
+	b.click(t, "#send", "Sent")
+	b.finds(t, "questions", "2")
+	s.ann.readsFiles(t, "joke", gif)
 }
 
 // On Android, the page reads a file whose time has changed from a stream.
@@ -72,13 +87,18 @@ func checkInboxPositions(t *testing.T, browser string) {
 	b.openInbox(t, ann)
 	b.chooseRow(t, "Where?")
 	b.do(t, "choose", savedAs(t, "a.jpg", photo), savedAs(t, "b.jpg", photo), savedAs(t, "c.mp4", video), savedAs(t, "d.gif", []byte("GIF89a")))
-	b.sees(t, "#uploads li:nth-child(4)", "could not be checked")
+	b.sees(t, "#uploads li:nth-child(4)", "cannot be cleaned")
 	b.sees(t, "#uploads li:nth-child(3)", "position is removed")
 	b.do(t, "click", "#uploads li:nth-child(2) > button")
 	b.sees(t, "#uploads li:nth-child(2)", "position is kept", "Remove the position")
 	if browser == "chromium" {
 		checkViews(t, b, "inbox-positions", [][]string{{"1100", "light"}, {"360", "dark"}})
 	}
+	b.answerQuestions(t, false)
+	b.do(t, "click", "#send")
+	b.finds(t, "window.questions === 1 && !isLocked()", "true")
+	ben.reads(t, "")
+	b.answerQuestions(t, true)
 	b.do(t, "click", "#send")
 	b.sees(t, "#outcome", "Sent")
 	ben.readsFiles(t, "", plainPhoto, photo, plainVideo, []byte("GIF89a"))

@@ -130,6 +130,7 @@ func TestTheForm(t *testing.T) {
 			{"explains its absence", checkFormAbsence},
 			{"shrinks a photo only if asked", checkFormOriginals},
 			{"removes positions unless asked", checkFormPositions},
+			{"asks before it sends what it cannot clean", checkFormUncleanFile},
 			{"removes the position from a file that it holds open", checkFormPositionOfAnOpenFile},
 			{"computes X25519 if the browser fails to", checkFormWithoutX25519},
 			{"copies a file when it is chosen", checkFormCopies},

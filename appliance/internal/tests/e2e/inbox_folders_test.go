@@ -91,12 +91,14 @@ func checkInboxFolder(t *testing.T, b *tab) {
 		}
 	}
 	b.do(t, "drop", folderWith(t, "mistake", emptyFiles(1)), root, note)
-	b.sees(t, "#uploads", "Folder with 1 file,", "Folder with 253 files, 3.", "removed from Zürich (alt)/see.jpg.", "could not be checked: a.gif.")
+	b.sees(t, "#uploads", "Folder with 1 file,", "Folder with 253 files, 3.", "removed from Zürich (alt)/see.jpg,", "cannot be cleaned: a.gif.")
 	b.do(t, "click", "[aria-label='Remove mistake']")
 	checkViews(t, b, "inbox-folder", [][]string{{"360", "dark"}, {"1100", "light"}})
 	b.do(t, "evaluate", loseResponse)
+	b.answerQuestions(t, true)
 	b.do(t, "click", "#send")
 	b.sees(t, "#outcome", "may have gone out")
+	b.finds(t, "questions", "1") // about a.gif
 	b.do(t, "evaluate", "mend()")
 	b.sees(t, "#outcome", "Sent")
 	b.finds(t, "document.querySelectorAll('#uploads li').length", "0")
@@ -128,7 +130,7 @@ func checkInboxFolderPositions(t *testing.T, b *tab) {
 	ben := b.writesToBen(t, "here")
 	photo, _ := locatedPhoto(t)
 	b.do(t, "drop", folderWith(t, "trip", map[string][]byte{"a": photo, "b": photo, "c": photo, "d/e": photo}))
-	b.sees(t, "#uploads", "removed from a, b, c and 1 more file.")
+	b.sees(t, "#uploads", "removed from a, b, c and 1 more file,")
 	b.do(t, "click", "[aria-label='Keep the positions trip']")
 	b.sees(t, "#uploads", "position is kept in", "Remove the positions")
 	b.do(t, "click", "#send")

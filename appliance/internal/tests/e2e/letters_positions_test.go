@@ -17,8 +17,9 @@ import (
 func locatedPhoto(t testing.TB) (located, plain []byte) {
 	t.Helper()
 	const (
-		start = "\xff\xe1\x00\x4cExif\x00\x00MM\x00*\x00\x00\x00\x08\x00\x01\x88\x25\x00\x04\x00\x00\x00\x01\x00\x00\x00\x1a\x00\x00\x00\x00"
-		gps   = "\x00\x01\x00\x02\x00\x05\x00\x00\x00\x03\x00\x00\x00\x2c\x00\x00\x00\x00" + "degrees.minutes.seconds."
+		start = "\xff\xe1\x00\x4cExif\x00\x00MM\x00*\x00\x00\x00\x08"
+		gps   = "\x00\x01\x88\x25\x00\x04\x00\x00\x00\x01\x00\x00\x00\x1a\x00\x00\x00\x00" +
+			"\x00\x01\x00\x02\x00\x05\x00\x00\x00\x03\x00\x00\x00\x2c\x00\x00\x00\x00" + "degrees.minutes.seconds."
 	)
 	var out bytes.Buffer
 	if err := jpeg.Encode(&out, image.NewGray(image.Rect(0, 0, 160, 90)), nil); err != nil {
@@ -28,17 +29,19 @@ func locatedPhoto(t testing.TB) (located, plain []byte) {
 	return with(start + gps), with(start + strings.Repeat("\x00", len(gps)))
 }
 
-// locatedVideo returns an MP4 whose position follows its frames, and the same without.
+// locatedVideo returns an MP4 with a position in an old index and after its frames, and the same without.
 func locatedVideo(frameBytes int) (located, plain []byte) {
 	box := func(kind string, body []byte) []byte {
 		n := 8 + len(body)
 		return slices.Concat([]byte{byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n)}, []byte(kind), body)
 	}
-	with := func(location []byte) []byte {
-		return slices.Concat(box("ftyp", []byte("isom")), box("mdat", bytes.Repeat([]byte{7}, frameBytes)), box("moov", box("udta", location)))
-	}
 	const position = "\x00\x12\x15\xc7+52.5200+013.4050/"
-	return with(box("\xa9xyz", []byte(position))), with(box("free", make([]byte, len(position))))
+	with := func(old, metadata []byte) []byte {
+		frames := slices.Concat(old, bytes.Repeat([]byte{7}, frameBytes-len(old)))
+		return slices.Concat(box("ftyp", []byte("isom")), box("mdat", frames), box("moov", metadata))
+	}
+	metadata := box("udta", box("\xa9xyz", []byte(position)))
+	return with(box("hoov", metadata), metadata), with(box("free", make([]byte, len(metadata))), box("free", make([]byte, len(metadata)-8)))
 }
 
 func TestOnlyAnAnonymousMessageLosesItsPositions(t *testing.T) {
@@ -57,9 +60,18 @@ func TestOnlyAnAnonymousMessageLosesItsPositions(t *testing.T) {
 	s.ann.says(t, 0, []string{"reply", "1", "answer", "--anonymous", "--attach", photoPath}, "position was removed")
 	ben.readsFiles(t, "answer", plainPhoto)
 
-	ben.says(t, 0, []string{"send", to, "large", "--anonymous", "--attach", photoPath, "--attach", videoPath, "--attach", gifPath},
-		`removed from "photo"`, `removed from "video"`, `"joke" could not be checked`)
-	s.ann.readsFiles(t, "large", plainPhoto, plainVideo, gif)
+	ben.says(t, 0, []string{"send", to, "large", "--anonymous", "--attach", photoPath, "--attach", videoPath},
+		`removed from "photo"`, `removed from "video"`)
+	s.ann.readsFiles(t, "large", plainPhoto, plainVideo)
+
+	for name, path := range map[string]string{
+		`"joke"`:        gifPath,
+		`"long.avi"`:    savedAs(t, "long.avi", make([]byte, 17_000_000)),
+		`"b/a.jpg.xmp"`: folderWith(t, "trip", map[string][]byte{"b/a.jpg": photo, "b/a.jpg.xmp": []byte("52,31N")}),
+	} {
+		ben.says(t, 1, []string{"send", to, "refused", "--anonymous", "--attach", photoPath, "--attach", path}, name, "metadata cannot be removed", "leave it out")
+	}
+	s.ann.reads(t, "")
 
 	repeated := []string{"send", to, "once", "--anonymous", "--attach", photoPath, "--retry", "0"}
 	s.lasting(func(w http.ResponseWriter, r *http.Request) {

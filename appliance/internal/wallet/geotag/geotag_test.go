@@ -1,6 +1,7 @@
 package geotag
 
 import (
+	"encoding/binary"
 	"errors"
 	"io"
 	"strings"
@@ -8,7 +9,7 @@ import (
 	"testing/iotest"
 )
 
-// cleaned returns a file without its positions, read in short pieces.
+// cleaned returns a file without its metadata, read in short pieces.
 func cleaned(t testing.TB, v vector) (string, Report) {
 	t.Helper()
 	report, err := Scan(strings.NewReader(v.file), int64(len(v.file)), v.name)
@@ -22,14 +23,14 @@ func cleaned(t testing.TB, v vector) (string, Report) {
 	return string(got), report
 }
 
-func TestOnlyThePositionIsOverwritten(t *testing.T) {
+func TestOnlyWhatShowsAFileStays(t *testing.T) {
 	for _, v := range vectors() {
 		got, report := cleaned(t, v)
-		if got != v.want || report.IsUnchecked != v.isUnchecked {
-			t.Errorf("%s: unchecked is %v, want %v\n got %.700q\nwant %.700q", v.name, report.IsUnchecked, v.isUnchecked, got, v.want)
+		if got != v.want || report.IsUnclean != v.isUnclean {
+			t.Errorf("%s: unclean is %v, want %v\n got %.700q\nwant %.700q", v.name, report.IsUnclean, v.isUnclean, got, v.want)
 		}
-		if hasPosition := v.file != v.want; hasPosition != (len(report.Patches) > 0) {
-			t.Errorf("%s has %d patches, want some: %v", v.name, len(report.Patches), hasPosition)
+		if hasMetadata := v.file != v.want; hasMetadata != (len(report.Patches) > 0) {
+			t.Errorf("%s has %d patches, want some: %v", v.name, len(report.Patches), hasMetadata)
 		}
 	}
 }
@@ -45,37 +46,44 @@ func TestADamagedFileIsNoErrorAndGetsNoPatchBeyondItsEnd(t *testing.T) {
 	}
 }
 
-// video is an MP4 with frames of any size, which cannot be read.
+// video is an MP4 whose frames are zeros of any length.
 type video struct {
 	head, tail string
 	size       int64
+	readBytes  int64
 }
 
-var errFrames = errors.New("the frames are read")
-
-func (v video) ReadAt(b []byte, offset int64) (int, error) {
-	if start := v.size - int64(len(v.tail)); offset >= start {
-		return strings.NewReader(v.tail).ReadAt(b, offset-start)
-	}
-	if offset+int64(len(b)) <= int64(len(v.head)) {
-		return copy(b, v.head[offset:]), nil
-	}
-	return 0, errFrames
+func videoOf(m maker, frameBytes int) *video {
+	head := ftyp + u32(1) + "mdat" + string(binary.BigEndian.AppendUint64(nil, uint64(16+frameBytes+len(m.oldIndex()))))
+	tail := m.oldIndex() + m.moov()
+	return &video{head: head, tail: tail, size: int64(len(head) + frameBytes + len(tail))}
 }
 
-func TestTheFramesOfAVideoAreNotRead(t *testing.T) {
-	v := video{head: ftyp + u32(1) + "mdat" + u32(1) + u32(0), tail: maker{true}.moov()}
-	v.size = int64(len(ftyp)+len(v.tail)) + 1<<32
+func (v *video) ReadAt(b []byte, offset int64) (int, error) {
+	v.readBytes += int64(len(b))
+	Report{Patches: []Patch{{0, []byte(v.head)}, {v.size - int64(len(v.tail)), []byte(v.tail)}}}.Apply(b, offset)
+	return len(b), nil
+}
+
+func TestTheLargestVideoThatCanBeSentIsCleaned(t *testing.T) {
+	v := videoOf(camera(), 500e6)
 	report, err := Scan(v, v.size, "")
 	got := []byte(v.tail)
 	report.Apply(got, v.size-int64(len(got)))
-	if want := (maker{false}).moov(); err != nil || report.IsUnchecked || string(got) != want {
+	if want := videoOf(maker{}, 0).tail; err != nil || report.IsUnclean || string(got) != want {
 		t.Errorf("got %q, %+v, %v; want %q", got, report, err, want)
 	}
 }
 
+func TestTheWorkForAFileIsBounded(t *testing.T) {
+	v := videoOf(camera(), 2e9)
+	if report, err := Scan(v, v.size, ""); err != nil || !report.IsUnclean || v.readBytes > maxReadBytes {
+		t.Errorf("got %+v, %v after %d bytes; want an unclean file after at most %d", report, err, v.readBytes, maxReadBytes)
+	}
+}
+
 func TestAFailedReadIsAnError(t *testing.T) {
-	if _, err := Scan(video{head: maker{true}.jpeg(), size: 1e6}, 1e6, ""); !errors.Is(err, errFrames) {
-		t.Errorf("got %v, want %v", err, errFrames)
+	if _, err := Scan(strings.NewReader(camera().jpeg()), 1e6, ""); !errors.Is(err, io.EOF) {
+		t.Errorf("got %v, want %v", err, io.EOF)
 	}
 }

@@ -3,172 +3,129 @@ package geotag
 import (
 	"bytes"
 	"encoding/binary"
-	"slices"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 )
 
-// The tags of Exif that lead to a position.
+// The tags of Exif that lead to further directories.
 const (
-	xmpTag  = 0x02bc
-	exifTag = 0x8769
-	gpsTag  = 0x8825
+	exifTag    = 0x8769
+	interopTag = 0xa005
 )
 
 const (
 	entryBytes     = 12
-	maxDirectories = 8
+	maxPrefixBytes = 12 // before the header of Exif, where each format has its own signature
 )
 
-// tiff is a block of Exif.
+// keptTags returns the tags that may stay, with the most bytes that their values have.
+func keptTags() map[uint16]int64 {
+	return map[uint16]int64{
+		0x0112: 4, exifTag: 4, interopTag: 4, // the orientation
+		0xa001: 4, 0x0001: 4, 0xa500: 8, 0x013e: 16, 0x013f: 48, // the colour space in two forms, gamma, white point and primaries
+		0xb000: 4, 0xb001: 4, 0xb002: 256, // the index of a JPEG's images, which leads to the gain map
+	}
+}
+
+// tiff copies what may stay of a block of Exif.
 type tiff struct {
-	block     []byte
-	order     binary.ByteOrder
-	room      int64 // for all that is read, because entries that share one value could cause any amount of work
-	isDamaged bool
+	block, kept []byte
+	order       binary.ByteOrder
+	tags        map[uint16]int64 // each is taken once, so directories cannot loop
 }
 
-// cleanExif is the cleaner for Exif. It empties each GPS directory that has a position.
-func cleanExif(block []byte) bool {
-	t := tiff{block: bytes.TrimPrefix(block, []byte(exifSignature+"\x00")), order: binary.BigEndian, room: 4 * int64(len(block))}
-	if has(t.block, 0, "II") {
-		t.order = binary.LittleEndian
-	}
-	hasHeader := has(t.block, 0, "II*\x00") || has(t.block, 0, "MM\x00*")
-	if !hasHeader || len(t.block) < 8 {
-		return false
-	}
-	queue := []uint32{t.order.Uint32(t.block[4:])}
-	for i := 0; i < min(len(queue), maxDirectories); i++ {
-		for _, offset := range t.cleanDirectory(queue[i]) {
-			if offset != 0 && len(queue) <= maxDirectories && !slices.Contains(queue, offset) {
-				queue = append(queue, offset)
-			}
+// cleanExif is the cleaner for Exif. What it cannot read does not stay.
+func cleanExif(block []byte) []byte {
+	kept := make([]byte, len(block))
+	for at := 0; at <= maxPrefixBytes && at+8 <= len(block); at++ {
+		t := tiff{block[at:], kept[at:], binary.BigEndian, keptTags()}
+		if has(block, at, "II*\x00") {
+			t.order = binary.LittleEndian
+		} else if !has(block, at, "MM\x00*") {
+			continue
 		}
+		copy(kept, block[:at+8])
+		t.copyDirectory(int64(t.order.Uint32(t.block[4:])))
+		break
 	}
-	return !t.isDamaged && len(queue) <= maxDirectories
+	return kept
 }
 
-// cleanDirectory returns the offsets of the directories to which this one leads.
-func (t *tiff) cleanDirectory(offset uint32) (next []uint32) {
-	entries := t.entriesAt(offset)
-	for entry := range slices.Chunk(entries, entryBytes) {
-		switch t.order.Uint16(entry) {
-		case exifTag:
-			next = append(next, t.order.Uint32(entry[8:]))
-		case gpsTag:
-			t.cleanGPS(t.order.Uint32(entry[8:]))
-		case xmpTag:
-			if !cleanXMP(t.valueOf(entry)) {
-				t.isDamaged = true
-			}
-		}
-	}
-	if end := int64(offset) + 2 + int64(len(entries)); entries != nil && end+4 <= int64(len(t.block)) {
-		next = append(next, t.order.Uint32(t.block[end:]))
-	}
-	return next
-}
-
-// cleanGPS spares a directory without a position, which many cameras write into each photo.
-func (t *tiff) cleanGPS(offset uint32) {
-	if offset == 0 {
+// copyDirectory moves the entries that stay to the front. Their values keep their places.
+func (t tiff) copyDirectory(start int64) {
+	size := int64(len(t.block))
+	if start < 8 || start+2 > size {
 		return
 	}
-	positionTags := []uint16{2, 4, 6, 20, 22, 28} // latitude, longitude and altitude; the destination; the area's name
-	entries := slices.Collect(slices.Chunk(t.entriesAt(offset), entryBytes))
-	if !slices.ContainsFunc(entries, func(entry []byte) bool { return slices.Contains(positionTags, t.order.Uint16(entry)) }) {
-		return
+	end, count := min(start+2+entryBytes*int64(t.order.Uint16(t.block[start:])), size), int64(0)
+	for at := start + 2; at+entryBytes <= end; at += entryBytes {
+		entry := t.block[at:][:entryBytes]
+		tag, offset := t.order.Uint16(entry), int64(t.order.Uint32(entry[8:]))
+		length := unitBytes(t.order.Uint16(entry[2:])) * int64(t.order.Uint32(entry[4:]))
+		isOutside := length > 4 && offset+length > size
+		if length == 0 || length > t.tags[tag] || isOutside {
+			continue
+		}
+		delete(t.tags, tag)
+		copy(t.kept[start+2+entryBytes*count:], entry)
+		count++
+		if length > 4 {
+			copy(t.kept[offset:], t.block[offset:][:length])
+		} else if tag == exifTag || tag == interopTag {
+			t.copyDirectory(offset)
+		}
 	}
-	for _, entry := range entries {
-		clear(t.valueOf(entry))
-		clear(entry)
-	}
-	clear(t.block[offset:][:2])
+	t.order.PutUint16(t.kept[start:], uint16(count))
 }
 
-func (t *tiff) entriesAt(offset uint32) []byte {
-	count := t.slice(int64(offset), 2)
-	if count == nil {
-		return nil
-	}
-	return t.slice(int64(offset)+2, entryBytes*int64(t.order.Uint16(count)))
+// unitBytes returns the size of one value of a type.
+func unitBytes(kind uint16) int64 {
+	sizes := []int64{1, 1, 1, 2, 4, 8, 1, 1, 2, 4, 8, 4, 8, 4}
+	return sizes[min(int(kind), len(sizes)-1)]
 }
 
-func (t *tiff) valueOf(entry []byte) []byte {
-	unitBytes := int64(1)
-	switch t.order.Uint16(entry[2:]) {
-	case 3, 8:
-		unitBytes = 2
-	case 4, 9, 11:
-		unitBytes = 4
-	case 5, 10, 12:
-		unitBytes = 8
-	}
-	length := unitBytes * int64(t.order.Uint32(entry[4:]))
-	if length <= 4 {
-		return entry[8:][:length]
-	}
-	return t.slice(int64(t.order.Uint32(entry[8:])), length)
-}
+// What may stay of XMP: the orientation, and how to find and apply the gain map of an HDR photo.
+const (
+	xmpSpaces   = `hdrgm|HDRGainMap|HDRToneMap|apdi|G?Container`
+	xmpProperty = `(?:` + xmpSpaces + `):\w{1,40}|Item:(?:Mime|Semantic|Length|Padding)|tiff:Orientation`
+	xmpValue    = `[\w:/.#+-]{0,60}`
+)
 
-// slice returns a range after the header, or nil.
-func (t *tiff) slice(offset, length int64) []byte {
-	if offset < 8 || offset+length > int64(len(t.block)) || length > t.room {
-		t.isDamaged = true
-		return nil
-	}
-	t.room -= length
-	return t.block[offset:][:length]
-}
+var (
+	// xmpTag has groups for the slash of an end tag, the name, the attributes, and a value that follows.
+	xmpTag = lazy.Regexp(`<(/?)([\w:.-]{1,60})([^<>]*)>(` + xmpValue + `)`)
+	// keptElement has a group for an element that may have a value.
+	keptElement   = lazy.Regexp(`^(?:x:xmpmeta|rdf:(?:RDF|Description|Seq)|(rdf:li|` + xmpProperty + `))$`)
+	keptAttribute = lazy.Regexp(`[ \t\r\n](?:xmlns:(?:x|rdf|tiff|Item|` + xmpSpaces + `)|rdf:parseType|` + xmpProperty + `)=["']` + xmpValue + `["']`)
+)
 
-// xmpProperty matches an attribute with its value, or the start of an element. Group 1 or 2 has the name.
-var xmpProperty = lazy.Regexp(`(?i)[ \t\r\n](` + xmpName + `)[ \t\r\n]*=[ \t\r\n]*(?:"[^"]*"|'[^']*')|<(` + xmpName + `)[ \t\r\n/>]`)
-
-// xmpName matches exif:GPSLatitude, and the names that drones and apps use.
-const xmpName = `[\w.-]{1,40}:(?:gps\w*|\w{0,40}(?:latitude|longt?itude|altitude)|\w{0,40}target(?:lat|lon))`
-
-// cleanXMP is the cleaner for XMP. It replaces the properties of a position with blanks.
-func cleanXMP(block []byte) bool {
+// cleanXMP is the cleaner for XMP. Blanks follow what stays.
+func cleanXMP(block []byte) []byte {
+	var kept []byte
+	depth := 0 // within an element that does not stay
 	for rest := block; ; {
-		match := xmpProperty().FindSubmatchIndex(rest)
+		match := xmpTag().FindSubmatchIndex(rest)
 		if match == nil {
-			return !bytes.Contains(block, []byte("<\x00")) // UTF-16
+			return append(kept, bytes.Repeat([]byte(" "), len(block)-len(kept))...)
 		}
-		start, end := match[0], match[1]
-		var name []byte
-		if match[2] >= 0 {
-			name = rest[match[2]:match[3]]
-		} else {
-			name = rest[match[4]:match[5]]
-			end = endOfElement(rest, start, string(name))
+		isEnd, attributes := match[2] < match[3], rest[match[6]:match[7]]
+		isEmpty, element := bytes.HasSuffix(attributes, []byte("/")), keptElement().FindSubmatch(rest[match[4]:match[5]])
+		switch {
+		case depth == 0 && element != nil:
+			kept = append(kept, rest[match[0]:match[5]]...)
+			kept = append(kept, bytes.Join(keptAttribute().FindAll(attributes, -1), nil)...)
+			if isEmpty {
+				kept = append(kept, '/')
+			}
+			kept = append(kept, '>')
+			if element[1] != nil && !isEnd && !isEmpty {
+				kept = append(kept, rest[match[8]:match[9]]...)
+			}
+		case isEnd:
+			depth--
+		case !isEmpty:
+			depth++
 		}
-		if end < 0 {
-			fill(rest[start:], ' ')
-			return false
-		}
-		if !has(name, 0, "xmlns:") && !bytes.HasSuffix(name, []byte(":GPSVersionID")) {
-			fill(rest[start:end], ' ')
-		}
-		rest = rest[end:]
+		rest = rest[match[1]:]
 	}
-}
-
-// endOfElement returns the offset after the element at start, or -1.
-func endOfElement(xml []byte, start int, name string) int {
-	after := func(from int, text string) int {
-		if from < 0 {
-			return -1
-		}
-		i := bytes.Index(xml[from:], []byte(text))
-		if i < 0 {
-			return -1
-		}
-		return from + i + len(text)
-	}
-	end := after(start, ">")
-	if end < 0 || xml[end-2] == '/' {
-		return end
-	}
-	return after(after(end, "</"+name), ">")
 }

@@ -2,13 +2,31 @@ package geotag
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"slices"
+	"strings"
+
+	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
+)
+
+// The boxes that may stay. A container has further boxes.
+const (
+	containerBoxes = "moov,trak,edts,mdia,minf,dinf,stbl,mvex,moof,traf,mfra,iprp,ipco,grpl"
+	keptBoxes      = "ftyp,styp,sidx,tapt,elst,tref,vmhd,smhd,nmhd,gmhd,mehd,trex,mfhd,tfhd,tfdt,trun,tfra,mfro," + // tracks and fragments
+		"stts,ctts,cslg,stss,stps,sdtp,stsc,stsz,stz2,stco,co64,sbgp,sgpd,csgm,subs," + // sample tables
+		"pitm,iinf,iloc,iref,ipma,altr,ster,ispe,pixi,auxC,irot,imir,rloc,lsel,a1op,a1lx,oinf,tols," + // items
+		"avcC,hvcC,lhvC,hvcE,vvcC,av1C,vpcC,apvC,dvcC,dvvC,dvwC,esds,d263," + // decoders
+		"colr,gama,chrm,clli,mdcv,cclv,amve,clap,pasp,fiel,vexu,hfov,st3d" // colour and shape
 )
 
 const (
-	xmpUUID  = "\xbe\x7a\xcf\xcb\x97\xa9\x42\xe8\x9c\x71\x99\x94\x91\xe3\xaf\xac"
-	maxDepth = 8
+	// pictureFormats are the formats of tracks and items whose frames have no Exif of their own.
+	pictureFormats = "avc1,avc3,hvc1,hev1,lhv1,dvh1,dvhe,dva1,dvav,dav1,dish,vvc1,vvi1,av01,vp08,vp09,apv1,mp4v,s263,h263," +
+		"apch,apcn,apcs,apco,ap4h,ap4x,grid,iovl,iden,tmap"
+	trackHandlers = "vide,auxv,pict,soun,tmcd,meta"
+	maxDepth      = 10
+	maxExtents    = 10_000
 )
 
 // box is the unit of MP4, MOV and HEIF, which QuickTime calls an atom.
@@ -20,198 +38,180 @@ type box struct {
 
 // beginsWithBox reports whether a file begins as MP4, MOV or HEIF. An old MOV has no ftyp.
 func beginsWithBox(head []byte, size int64) bool {
-	isKnown := slices.Contains([]string{movieSignature, "moov", "mdat", "wide", "free", "skip", "pnot"}, string(head[4:8]))
-	return isKnown && int64(binary.BigEndian.Uint32(head)) <= size
+	return len(head) >= 8 && isOneOf(string(head[4:8]), "ftyp,styp,moov,mdat,wide,free,skip,pnot") && int64(binary.BigEndian.Uint32(head)) <= size
 }
 
-// boxes returns the boxes in a range, up to any damage, and whether they fill it. QuickTime may end a list with four zeros.
-func (s *scanner) boxes(in span) (list []box, isWhole bool) {
-	for at := in.start; at+8 <= in.end; {
-		header := s.read(span{at, min(at+16, in.end)})
-		if header == nil {
-			return list, false
-		}
-		length, headerBytes := uint64(binary.BigEndian.Uint32(header)), int64(8)
+// boxes returns the boxes in a range, up to any damage. QuickTime may end a list with four zeros.
+func (s *scanner) boxes(in span) (list []box) {
+	for in.start+8 <= in.end {
+		f := fields{rest: s.read(in.first(16))}
+		length, kind, headerBytes := f.next(4), f.kind(), int64(8)
 		if length == 0 {
-			length = uint64(in.end - at)
-		} else if length == 1 && len(header) == 16 {
-			length, headerBytes = binary.BigEndian.Uint64(header[8:]), 16
+			length = in.end - in.start
+		} else if length == 1 {
+			length, headerBytes = f.next(8), 16
 		}
-		if length < uint64(headerBytes) {
-			return list, false
+		if !s.need(!f.isShort && headerBytes <= length && length <= in.end-in.start) {
+			return list
 		}
-		end := at + int64(min(length, uint64(in.end-at)))
-		list = append(list, box{string(header[4:8]), at, span{at + headerBytes, end}})
-		if length > uint64(in.end-at) {
-			return list, false
-		}
-		at = end
+		list = append(list, box{kind, in.start, in.first(length).from(headerBytes)})
+		in = in.from(length)
 	}
-	return list, true
-}
-
-// children is like boxes for a range that must be whole.
-func (s *scanner) children(in span) []box {
-	list, isWhole := s.boxes(in)
-	if !isWhole {
-		s.IsUnchecked = true
-	}
+	s.blank(in)
 	return list
 }
 
-// movie cleans an MP4, MOV or HEIF. If it is embedded, other bytes may follow it, and a search covers its range already.
-func (s *scanner) movie(in span, isEmbedded bool) {
-	list, isWhole := s.boxes(in)
-	hasIndex := slices.ContainsFunc(list, func(b box) bool { return b.kind == "moov" || b.kind == "meta" })
-	isCanonRaw := has(s.read(span{in.start, min(in.start+12, in.end)}), 8, "crx ")
-	hasTrailer := !isWhole && !isEmbedded
-	if !hasIndex || isCanonRaw || hasTrailer {
-		s.IsUnchecked = true
+// bodyOf returns the body of the first box of a kind, or the zero span.
+func bodyOf(list []box, kind string) span {
+	if i := slices.IndexFunc(list, func(b box) bool { return b.kind == kind }); i >= 0 {
+		return list[i].body
 	}
-	movie{s, in.start, isEmbedded}.cleanBoxes(list, "", 0)
+	return span{}
 }
 
-// movie is a file of boxes that begins at start.
+// movie is an MP4, MOV or HEIF.
 type movie struct {
 	*scanner
-	start      int64
-	isEmbedded bool
+	hasTracks bool
+	handler   string // of the track that is being cleaned
+	itemIndex span   // the body of HEIF's box meta; any other box meta has only metadata
+	extents   []span // of all items, in the order of their starts
 }
 
-func (m movie) cleanBoxes(list []box, parent string, depth int) {
-	if depth > maxDepth {
-		m.IsUnchecked = true
+func (s *scanner) movie() {
+	list := s.boxes(span{0, s.size})
+	m := &movie{scanner: s, hasTracks: bodyOf(list, "moov") != span{}}
+	if meta := bodyOf(list, "meta"); has(s.read(meta.first(24)), 20, "pict") {
+		m.itemIndex = meta
+		children := s.boxes(meta.from(4))
+		m.cleanItems(m.typesOf(bodyOf(children, "iinf")), bodyOf(children, "iloc"), bodyOf(children, "idat"))
+		m.cleanBoxes(children, "meta", 1)
+	}
+	if s.need(m.hasTracks || len(m.extents) > 0) {
+		m.cleanBoxes(list, "", 0)
+	}
+}
+
+func (m *movie) cleanBoxes(list []box, parent string, depth int) {
+	if !m.need(depth <= maxDepth) {
 		return
 	}
 	for _, b := range list {
-		switch b.kind {
-		case "moov", "trak", "mdia", "minf", "stbl", "udta", "ilst":
-			m.cleanBoxes(m.children(b.body), b.kind, depth+1)
-		case "meta":
-			m.cleanBoxes(m.cleanMeta(b.body), b.kind, depth+1)
-		case "\xa9xyz", "loci":
-			m.clean(blankWith(0), b.body)
-			m.clean(rename, span{b.start + 4, b.start + 8})
-		case "XMP_":
-			m.clean(cleanXMP, b.body)
-		case "stsd":
-			m.clean(hasNoRoute, b.body)
-		case "cmov", "gps ", "GPMF", "NCDT": // a compressed index; the data of dashcams, GoPro and Nikon
-			m.IsUnchecked = true
-		default:
-			m.cleanOther(b, parent)
+		switch {
+		case parent == "stsd":
+			m.cleanFormat(b, depth)
+		case isOneOf(b.kind, containerBoxes):
+			m.cleanBoxes(m.boxes(b.body), b.kind, depth+1)
+		case isOneOf(b.kind, "stsd,dref"): // a version and a count come first
+			m.cleanBoxes(m.boxes(b.body.from(8)), b.kind, depth+1)
+		case parent == "dref": // a path may follow the flags
+			m.blank(b.body.from(4))
+		case b.kind == "hdlr":
+			if parent == "mdia" {
+				m.handler = string(m.read(b.body.from(8).first(4)))
+				m.need(isOneOf(m.handler, trackHandlers))
+			}
+			m.blank(b.body.from(12)) // the maker and the name
+		case isOneOf(b.kind, "mvhd,tkhd,mdhd"):
+			m.blankTimes(b.body)
+		case b.kind == "mdat" && m.hasTracks:
+			m.freeOldIndexes(b.body)
+		case isOneOf(b.kind, "mdat,idat"):
+			m.blankBetweenItems(b.body)
+		case isOneOf(b.kind, "cmov,senc,gps "): // compression; encryption; a dashcam's index of a route between the frames
+			m.IsUnclean = true
+		case !isOneOf(b.kind, keptBoxes) && b.body != m.itemIndex:
+			m.free(b)
 		}
 	}
 }
 
-// cleanOther looks into the boxes in which makers keep thumbnails, covers and the video of a motion photo.
-func (m movie) cleanOther(b box, parent string) {
-	mayEmbed := parent == "udta" || parent == "ilst" || slices.Contains([]string{"uuid", "mpvd", "sefd"}, b.kind)
-	if b.kind == "uuid" && has(m.read(span{b.body.start, min(b.body.start+16, b.body.end)}), 0, xmpUUID) {
-		m.clean(cleanXMP, span{b.body.start + 16, b.body.end})
-	} else if mayEmbed && !m.isEmbedded {
-		m.search(b.body)
+// free blanks a box, and gives it a type that players skip.
+func (m *movie) free(b box) {
+	if b.kind != "free" {
+		m.patch(b.start+4, []byte("free"))
+	}
+	m.blank(b.body)
+}
+
+// blankTimes blanks when a movie or a track was created and changed.
+func (m *movie) blankTimes(header span) {
+	length := int64(16)
+	if has(m.read(header.first(1)), 0, "\x00") { // the version
+		length = 8
+	}
+	m.blank(header.from(4).first(length))
+}
+
+// cleanFormat cleans the description of a track's samples. The samples stay, so the format must be a harmless one.
+func (m *movie) cleanFormat(b box, depth int) {
+	switch {
+	case isOneOf(b.kind, pictureFormats):
+		m.blank(b.body.from(12).first(4))  // the maker
+		m.blank(b.body.from(42).first(32)) // the encoder
+		m.cleanBoxes(m.boxes(b.body.from(78)), "", depth+1)
+	case b.kind == "mebx": // its keys name what the samples have
+		m.need(!bytes.Contains(m.load(b.body), []byte("location")))
+	default:
+		m.need(m.handler == "soun" || b.kind == "tmcd")
 	}
 }
 
-func blankWith(value byte) cleaner {
-	return func(block []byte) bool {
-		fill(block, value)
-		return true
-	}
-}
+var boxType = lazy.Regexp(`^[a-z]{4}$`)
 
-// rename is the cleaner for the type of a box. Players skip the new one.
-func rename(kind []byte) bool {
-	copy(kind, "free")
-	return true
-}
-
-// hasNoRoute is the cleaner for the formats of a track. Those of action cameras and drones may have a position for each frame.
-func hasNoRoute(formats []byte) bool {
-	routes := []string{"gpmd", "camm", "djmd", "rtmd", "quicktime.location"}
-	return !slices.ContainsFunc(routes, func(format string) bool { return bytes.Contains(formats, []byte(format)) })
-}
-
-// cleanMeta cleans Apple's keys and the items of HEIF, and returns the children of the box.
-func (m movie) cleanMeta(body span) []box {
-	if has(m.read(span{body.start, min(body.start+4, body.end)}), 0, "\x00\x00\x00\x00") { // QuickTime has no version here
-		body.start += 4
-	}
-	list := m.children(body)
-	bodies := map[string]span{}
-	for _, b := range list {
-		bodies[b.kind] = b.body
-	}
-	if keys, ok := bodies["keys"]; ok {
-		m.cleanKeys(keys, bodies["ilst"])
-	}
-	if infos, ok := bodies["iinf"]; ok {
-		m.cleanItems(m.cleanersOf(infos), bodies["iloc"], bodies["idat"])
-	}
-	return list
-}
-
-// cleanKeys blanks each key of a location, and its values. Both keep their places, because a value's type is its key's number.
-func (m movie) cleanKeys(keys, values span) {
-	isLocation := map[uint32]bool{}
-	for i, key := range m.children(span{keys.start + 8, keys.end}) {
-		name := bytes.ToLower(m.load(key.body))
-		if has(name, 0, "location") || bytes.Contains(name, []byte(".location")) {
-			isLocation[uint32(i+1)] = true
-			m.clean(blankWith('_'), key.body)
+// freeOldIndexes searches the frames for an index such as the hoov that an iPhone writes while it records.
+func (m *movie) freeOldIndexes(frames span) {
+	for rest := frames.from(5); ; {
+		at := m.find(rest, func(piece []byte) int { return bytes.Index(piece, []byte("oov")) }) - 5
+		if at+16 > frames.end {
+			return
 		}
-	}
-	for _, item := range m.children(values) {
-		if !isLocation[binary.BigEndian.Uint32([]byte(item.kind))] {
-			continue
+		f := fields{rest: m.read(span{at, at + 16})}
+		length, kind, childLength, child := f.next(4), f.kind(), f.next(4), f.kind()
+		isIndex := isOneOf(kind, "hoov,moov") && childLength < length && length < 1<<24 && boxType().MatchString(child) // frames may have any four bytes
+		if isIndex && m.need(at+length <= frames.end) {
+			m.free(box{kind, at, span{at + 8, at + length}})
 		}
-		for _, value := range m.children(item.body) {
-			m.clean(blankWith(0), span{value.body.start + 8, value.body.end}) // after its type and its language
-		}
+		rest.start = at + 8
 	}
 }
 
-// cleanersOf returns the cleaner for each item of HEIF that is metadata, by its id.
-func (m movie) cleanersOf(infos span) map[int64]cleaner {
-	cleaners, countBytes := map[int64]cleaner{}, int64(4)
-	if has(m.read(span{infos.start, infos.start + 1}), 0, "\x00") {
+// blankBetweenItems blanks what belongs to no item, such as the Exif that an editor has replaced.
+func (m *movie) blankBetweenItems(in span) {
+	if m.IsUnclean { // some extents may be unknown
+		return
+	}
+	for _, e := range m.extents {
+		m.blank(span{in.start, min(e.start, in.end)})
+		in.start = max(in.start, e.end)
+	}
+	m.blank(in)
+}
+
+// typesOf blanks the names of HEIF's items, and returns their types by their ids.
+func (m *movie) typesOf(infos span) map[int64]string {
+	types, countBytes := map[int64]string{}, int64(4)
+	if has(m.read(infos.first(1)), 0, "\x00") {
 		countBytes = 2
 	}
-	for _, info := range m.children(span{infos.start + 4 + countBytes, infos.end}) {
+	for _, info := range m.boxes(infos.from(4 + countBytes)) {
 		f, idBytes := fields{rest: m.load(info.body)}, int64(2)
 		version := f.next(4) >> 24
 		if version > 2 {
 			idBytes = 4
 		}
-		id := f.next(idBytes)
-		f.next(2) // the protection
-		switch {
-		case f.isShort, version < 2, has(f.rest, 0, "jpeg"):
-			m.IsUnchecked = true
-		case has(f.rest, 0, "Exif"):
-			cleaners[id] = cleanExifItem
-		case has(f.rest, 0, "mime") && bytes.Contains(f.rest, []byte("rdf+xml")):
-			cleaners[id] = cleanXMPItem
+		id, _, kind := f.next(idBytes), f.next(2), f.kind()
+		if m.need(version >= 2 && !f.isShort && !bytes.Contains(f.rest, []byte("deflate"))) {
+			types[id] = kind
+			name, _, _ := strings.Cut(string(f.rest), "\x00")
+			m.patch(info.body.end-int64(len(f.rest)), bytes.Repeat([]byte(" "), len(name)))
 		}
 	}
-	return cleaners
+	return types
 }
 
-// cleanExifItem is the cleaner for Exif that follows its own offset.
-func cleanExifItem(block []byte) bool {
-	f := fields{rest: block}
-	offset := f.next(4)
-	return offset <= int64(len(f.rest)) && cleanExif(f.rest[offset:])
-}
-
-// cleanXMPItem is the cleaner for XMP that may be compressed.
-func cleanXMPItem(block []byte) bool {
-	return bytes.Contains(block, []byte("xmlns")) && cleanXMP(block)
-}
-
-// cleanItems follows the box iloc to the items that have a cleaner (ISO 14496-12, 8.11.3).
-func (m movie) cleanItems(cleaners map[int64]cleaner, locations, inline span) {
+// cleanItems follows the box iloc to the items (ISO 14496-12, 8.11.3).
+func (m *movie) cleanItems(types map[int64]string, locations, inline span) {
 	f, idBytes := fields{rest: m.load(locations)}, int64(2)
 	version, sizes := f.next(4)>>24, f.next(2)
 	offsetBytes, lengthBytes, baseBytes, indexBytes, methodBytes := sizes>>12, sizes>>8&15, sizes>>4&15, sizes&15, int64(2)
@@ -220,29 +220,40 @@ func (m movie) cleanItems(cleaners map[int64]cleaner, locations, inline span) {
 	} else if version == 2 {
 		idBytes = 4
 	}
-	for count := f.next(idBytes); count > 0 && lengthBytes > 0 && !f.isShort; count-- {
+	for count := f.next(idBytes); count > 0 && !m.IsUnclean; count-- {
 		id, method, otherFile, base := f.next(idBytes), f.next(methodBytes)&15, f.next(2), f.next(baseBytes)
-		origin := m.start
 		if method == 1 {
-			origin = inline.start
+			base += inline.start
 		}
-		var ranges []span
-		for extents := f.next(2); extents > 0 && !f.isShort; extents-- {
-			f.next(indexBytes)
-			start := origin + base + f.next(offsetBytes)
-			ranges = append(ranges, span{start, start + f.next(lengthBytes)})
+		var extents []span
+		for n := f.next(2); n > 0 && !m.IsUnclean; n-- {
+			_, start, length := f.next(indexBytes), base+f.next(offsetBytes), f.next(lengthBytes)
+			extents = append(extents, span{start, start + length})
+			m.need(length > 0 || types[id] == "mime") // 0 means all of the file, but cameras write it for empty XMP
+			m.need(!f.isShort && len(m.extents)+len(extents) <= maxExtents)
 		}
-		if c := cleaners[id]; c != nil && method <= 1 && otherFile == 0 && !f.isShort {
-			m.clean(c, ranges...)
-			delete(cleaners, id)
+		if m.need(method <= 1 && otherFile == 0 && !f.isShort) {
+			m.cleanItem(types[id], extents)
 		}
 	}
-	if len(cleaners) > 0 {
-		m.IsUnchecked = true
+	slices.SortFunc(m.extents, func(a, b span) int { return cmp.Compare(a.start, b.start) })
+}
+
+func (m *movie) cleanItem(kind string, extents []span) {
+	m.extents = append(m.extents, extents...)
+	switch {
+	case kind == "Exif":
+		m.clean(cleanExif, extents...)
+	case isOneOf(kind, "mime,uri "): // of anything but XMP, only blanks are left
+		m.clean(cleanXMP, extents...)
+	case kind == "jpeg" && len(extents) == 1:
+		m.blank(span{m.image(extents[0].start), extents[0].end})
+	default:
+		m.need(isOneOf(kind, pictureFormats))
 	}
 }
 
-// fields reads big-endian numbers.
+// fields reads big-endian numbers and the types of boxes.
 type fields struct {
 	rest    []byte
 	isShort bool
@@ -260,3 +271,5 @@ func (f *fields) next(length int64) (n int64) {
 	f.rest = f.rest[length:]
 	return n
 }
+
+func (f *fields) kind() string { return string(binary.BigEndian.AppendUint32(nil, uint32(f.next(4)))) }

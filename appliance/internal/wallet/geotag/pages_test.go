@@ -12,16 +12,16 @@ import (
 
 // scanned is a file on its way to the scripts of the pages, or back.
 type scanned struct {
-	Name        string `json:"name"`
-	Content     []byte `json:"content"`
-	IsUnchecked bool   `json:"isUnchecked"`
+	Name      string `json:"name"`
+	Content   []byte `json:"content"`
+	IsUnclean bool   `json:"isUnclean"`
 }
 
 func TestThePagesAgree(t *testing.T) {
 	all := vectors()
 	for _, v := range mutants(100) {
 		want, report := cleaned(t, v)
-		all = append(all, vector{v.name, v.file, want, report.IsUnchecked})
+		all = append(all, vector{v.name, v.file, want, want, report.IsUnclean})
 	}
 	var files, results []scanned
 	for _, v := range all {
@@ -41,8 +41,8 @@ func TestThePagesAgree(t *testing.T) {
 		t.Fatalf("got %d results, %v; want %d", len(results), err, len(all))
 	}
 	for i, v := range all {
-		if got := results[i]; string(got.Content) != v.want || got.IsUnchecked != v.isUnchecked {
-			t.Fatalf("%s: unchecked is %v, want %v\nfile %.700q\n got %.700q\nwant %.700q", v.name, got.IsUnchecked, v.isUnchecked, v.file, got.Content, v.want)
+		if got := results[i]; string(got.Content) != v.wantInPages || got.IsUnclean != v.isUnclean {
+			t.Fatalf("%s: unclean is %v, want %v\nfile %.700q\n got %.700q\nwant %.700q", v.name, got.IsUnclean, v.isUnclean, v.file, got.Content, v.wantInPages)
 		}
 	}
 }

@@ -2,186 +2,142 @@ package geotag
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"hash/crc32"
-	"slices"
+
+	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 )
 
-// The texts with which the metadata of a JPEG begins, and the type of a video's first box.
 const (
-	exifSignature     = "Exif\x00"
-	xmpSignature      = "http://ns.adobe.com/xap/1.0/\x00"
-	extendedSignature = "http://ns.adobe.com/xmp/extension/\x00"
-	movieSignature    = "ftyp"
+	jpegSignature = "\xff\xd8\xff"
+	xmpSignature  = "http://ns.adobe.com/xap/1.0/\x00"
+	isoSignature  = "urn:iso:std:iso:ts:21496:-1\x00" // of a gain map
 )
 
-const searchBytes = 256 << 10
+// The chunks that may stay.
+const (
+	pngChunks  = "IHDR,PLTE,IDAT,IEND,tRNS,bKGD,pHYs,sBIT,gAMA,cHRM,sRGB,iCCP,cICP,mDCV,cLLI,acTL,fcTL,fdAT,CgBI"
+	webpChunks = "VP8 ,VP8L,VP8X,ALPH,ANIM,ICCP"
+)
 
+var gainMapSign = lazy.Regexp(`hdrgm:|HDRGainMap|ts:21496`)
+
+// jpeg keeps the first image, and a gain map that follows it. Previews, the video of a motion photo and trailers go.
 func (s *scanner) jpeg() {
-	s.search(span{0, s.size})
-	if !s.reachesPixels() {
-		s.IsUnchecked = true
+	end := s.image(0)
+	if next := s.peek(end, 4096); has(next, 0, jpegSignature) && gainMapSign().Match(next) {
+		end = s.image(end)
 	}
+	s.blank(span{end, s.size})
 }
 
-// reachesPixels reports whether the segments of a JPEG lead to its first scan.
-func (s *scanner) reachesPixels() bool {
-	for at := int64(2); ; {
-		switch header := s.read(span{at, at + 4}); {
-		case !has(header, 0, "\xff"):
-			return false
-		case header[1] == 0xda:
-			return true
-		case header[1] == 0xff: // padding
+// image cleans the JPEG at start, and returns its end. A damaged one ends with the file.
+func (s *scanner) image(start int64) int64 {
+	for at := start + 2; ; {
+		header := s.peek(at, 4+int64(len(xmpSignature)))
+		switch {
+		case has(header, 0, "\xff\xd9"):
+			return at + 2
+		case has(header, 0, "\xff\xff"): // padding
 			at++
-		default:
-			at += 2 + int64(binary.BigEndian.Uint16(header[2:]))
+			continue
+		case !s.need(beginsSegment(header)):
+			return s.size
+		}
+		body := span{at + 4, min(at+2+int64(binary.BigEndian.Uint16(header[2:])), s.size)}
+		if header[1] >= 0xe0 { // the others are for the decoder
+			s.cleanSegment(header[1], header[4:], body)
+		}
+		at = body.end
+		if header[1] == 0xda {
+			at = s.find(span{at, s.size}, indexOfMarker)
 		}
 	}
 }
 
-// extension is a segment of extended XMP.
-type extension struct {
-	id     string
-	offset int64 // in the whole text
-	text   span
+// beginsSegment reports whether a header has a marker that a length follows.
+func beginsSegment(header []byte) bool {
+	return len(header) >= 4 && header[0] == 0xff && header[1] >= 0xc0 && (header[1] < 0xd0 || header[1] > 0xd9)
 }
 
-// search cleans all JPEG segments and videos in a range. It goes by their signatures, because each maker has its own way
-// to append further images and the video of a motion photo.
-func (s *scanner) search(in span) {
-	var extensions []extension
-	for start := in.start; start < in.end; start += searchBytes {
-		piece := s.read(span{start, min(start+searchBytes+int64(len(extendedSignature)), in.end)})
-		if piece == nil {
-			break
+// indexOfMarker returns where the pixels of a scan end, or -1.
+func indexOfMarker(piece []byte) int {
+	for at := 0; ; at++ {
+		i := bytes.IndexByte(piece[at:], 0xff)
+		at += i
+		if i < 0 || at+1 == len(piece) {
+			return -1
 		}
-		for _, i := range indexesOf(piece, exifSignature) {
-			if body, ok := s.segmentAt(start + i); ok {
-				s.clean(cleanExif, span{body.start + int64(len(exifSignature)) + 1, body.end})
-			}
+		if next := piece[at+1]; next != 0 && next != 0xff && next&0xf8 != 0xd0 { // 0xd0 to 0xd7 restart the decoder
+			return at
 		}
-		for _, i := range indexesOf(piece, xmpSignature) {
-			if body, ok := s.segmentAt(start + i); ok {
-				s.clean(cleanXMP, body)
-			}
-		}
-		for _, i := range indexesOf(piece, extendedSignature) {
-			if e, ok := s.extensionAt(start + i); ok {
-				extensions = append(extensions, e)
-			}
-		}
-		for _, i := range indexesOf(piece, movieSignature) {
-			if at := start + i - 4; at >= in.start && has(s.read(span{at, at + 3}), 0, "\x00\x00\x00") { // that box is short
-				s.movie(span{at, in.end}, true)
-			}
-		}
-	}
-	s.cleanExtensions(extensions)
-}
-
-// indexesOf returns where a text begins within the first searchBytes.
-func indexesOf(piece []byte, text string) (indexes []int64) {
-	for from := 0; ; from++ {
-		i := bytes.Index(piece[from:], []byte(text))
-		from += i
-		if i < 0 || from >= searchBytes {
-			return indexes
-		}
-		indexes = append(indexes, int64(from))
 	}
 }
 
-// segmentAt returns the body of an APP1 segment, if one begins at start. Of a file that is cut off, it returns what is left.
-func (s *scanner) segmentAt(start int64) (body span, ok bool) {
-	header := s.read(span{start - 4, start})
-	if !has(header, 0, "\xff\xe1") {
-		return span{}, false
-	}
-	return span{start, min(start-2+int64(binary.BigEndian.Uint16(header[2:])), s.size)}, true
-}
-
-func (s *scanner) extensionAt(start int64) (e extension, ok bool) {
-	body, ok := s.segmentAt(start)
-	if !ok {
-		return e, false
-	}
-	start += int64(len(extendedSignature))
-	header := s.read(span{start, start + 40})
-	if header == nil {
-		return e, false
-	}
-	return extension{string(header[:32]), int64(binary.BigEndian.Uint32(header[36:])), span{start + 40, body.end}}, true
-}
-
-// cleanExtensions joins the segments of each text, because a property may lie in two.
-func (s *scanner) cleanExtensions(extensions []extension) {
-	slices.SortStableFunc(extensions, func(a, b extension) int { return cmp.Compare(a.offset, b.offset) })
-	var ids []string
-	texts, lengths := map[string][]span{}, map[string]int64{}
-	for _, e := range extensions {
-		if texts[e.id] == nil {
-			ids = append(ids, e.id)
-		}
-		if e.offset != lengths[e.id] {
-			s.IsUnchecked = true
-		}
-		texts[e.id] = append(texts[e.id], e.text)
-		lengths[e.id] += e.text.end - e.text.start
-	}
-	for _, id := range ids {
-		s.clean(cleanXMP, texts[id]...)
+// cleanSegment cleans a comment, or an application's segment that begins with head.
+func (s *scanner) cleanSegment(marker byte, head []byte, body span) {
+	is := func(m byte, signature string) bool { return marker == m && has(head, 0, signature) }
+	switch {
+	case is(0xe0, "JFIF\x00"), is(0xee, "Adobe"): // they have the colour model, and then any thumbnail
+		s.blank(body.from(12))
+	case is(0xe1, "Exif\x00"), is(0xe2, "MPF\x00"):
+		s.clean(cleanExif, body)
+	case is(0xe1, xmpSignature):
+		s.clean(cleanXMP, body.from(int64(len(xmpSignature))))
+	case !is(0xe2, "ICC_PROFILE\x00") && !is(0xe2, isoSignature):
+		s.blank(body)
 	}
 }
 
 func (s *scanner) png() {
 	for at := int64(8); ; {
 		header := s.read(span{at, at + 8})
-		if header == nil || has(header, 4, "IEND") {
+		if header == nil {
 			return
 		}
 		chunk := span{at + 4, at + 12 + int64(binary.BigEndian.Uint32(header))}
-		if slices.Contains([]string{"eXIf", "iTXt", "tEXt", "zTXt"}, string(header[4:])) {
+		if !isOneOf(string(header[4:]), pngChunks) {
 			s.clean(cleanChunk, chunk)
+		} else if has(header, 4, "IEND") {
+			s.blank(span{at + 12, s.size})
+			return
 		}
 		at = chunk.end
 	}
 }
 
-// cleanChunk is the cleaner for a chunk of PNG, from its type to its checksum.
-func cleanChunk(block []byte) (isChecked bool) {
-	const xmpKeyword = "XML:com.adobe.xmp\x00"
-	chunk, checksum := block[:len(block)-4], block[len(block)-4:]
-	before := crc32.ChecksumIEEE(chunk)
-	switch {
-	case has(chunk, 0, "eXIf"):
-		isChecked = cleanExif(chunk[4:])
-	case has(chunk, 0, "iTXt"+xmpKeyword+"\x00"), has(chunk, 0, "tEXt"+xmpKeyword):
-		isChecked = cleanXMP(chunk[4:])
-	default: // compressed XMP, and what ImageMagick makes of Exif
-		unreadable := []string{xmpKeyword, "Raw profile type exif", "Raw profile type APP1", "Raw profile type xmp", "exif:GPS"}
-		isChecked = !slices.ContainsFunc(unreadable, func(keyword string) bool { return has(chunk, 4, keyword) })
+// cleanChunk is the cleaner for a chunk of PNG, from its type to its checksum. Decoders skip the type frEe.
+func cleanChunk(block []byte) []byte {
+	body := block[4 : len(block)-4]
+	chunk := append([]byte("frEe"), make([]byte, len(body))...)
+	if has(block, 0, "eXIf") {
+		chunk = append([]byte("eXIf"), cleanExif(body)...)
 	}
-	if after := crc32.ChecksumIEEE(chunk); after != before {
-		binary.BigEndian.PutUint32(checksum, after)
-	}
-	return isChecked
+	return binary.BigEndian.AppendUint32(chunk, crc32.ChecksumIEEE(chunk))
 }
 
-func (s *scanner) webp() {
-	for at := int64(12); at != s.size; {
+func (s *scanner) webp(head []byte) {
+	at, end := int64(12), 8+int64(binary.LittleEndian.Uint32(head[4:]))
+	for at < end {
 		header := s.read(span{at, at + 8})
 		if header == nil {
 			return
 		}
 		body := span{at + 8, at + 8 + int64(binary.LittleEndian.Uint32(header[4:]))}
-		switch string(header[:4]) {
-		case "EXIF":
+		switch kind := string(header[:4]); {
+		case kind == "ANMF": // the chunks of a frame follow its place and time
+			body = body.first(16)
+		case kind == "EXIF":
 			s.clean(cleanExif, body)
-		case "XMP ":
+		case kind == "XMP ":
 			s.clean(cleanXMP, body)
+		case !isOneOf(kind, webpChunks):
+			s.patch(at, []byte("JUNK"))
+			s.blank(body)
 		}
 		at = body.end + body.end%2
+	}
+	if s.need(12 < at && at <= min(end, s.size)+1) { // some writers leave out the last padding
+		s.blank(span{at, s.size})
 	}
 }

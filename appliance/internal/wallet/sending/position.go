@@ -13,7 +13,11 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 )
 
-// RemovePositions keeps the pictures and videos from telling where they were taken, and says what it has found. It
+// errUnclean follows the name of a file.
+var errUnclean = errors.New("its metadata cannot be removed, and may tell who made it and where; " +
+	"leave it out, convert it to a plain JPEG, PNG or MP4, or put it into a ZIP file to send it as it is")
+
+// RemovePositions removes the metadata of pictures and videos, and says so. It fails for a file that it cannot clean. It
 // overwrites the content that Attach was given. A file from AttachReader must be an io.ReaderAt, and is not changed.
 func (d *Draft) RemovePositions(notify notice.Func) error {
 	for i := range d.files {
@@ -28,8 +32,8 @@ func (d *Draft) RemovePositions(notify notice.Func) error {
 	return nil
 }
 
-// WithoutPositions is like Draft.RemovePositions for a file in a folder, which must be an io.ReaderAt. It says what it has
-// found when the file is opened.
+// WithoutPositions is like Draft.RemovePositions for a file in a folder, which must be an io.ReaderAt. It does its work
+// when the file is opened.
 func WithoutPositions(e folder.Entry, notify notice.Func) folder.Entry {
 	original := file{name: e.Path, size: e.Size, open: e.Open}
 	e.Open = func() (io.ReadCloser, error) {
@@ -44,16 +48,22 @@ func WithoutPositions(e folder.Entry, notify notice.Func) folder.Entry {
 
 func tellOfPositions(notify notice.Func, name string, report geotag.Report) {
 	if len(report.Patches) > 0 {
-		notify.Tell("the GPS position was removed from %s; your original has not changed", name)
+		notify.Tell("any GPS position was removed from %s, with the other metadata; your original has not changed", name)
 	}
-	if report.IsUnchecked {
-		notify.Warn("%s could not be checked for a GPS position, so it may tell where it was taken", name)
+}
+
+// scan returns errUnclean if metadata may be left.
+func (f *file) scan(content io.ReaderAt) (geotag.Report, error) {
+	report, err := geotag.Scan(content, f.size, f.name)
+	if err == nil && report.IsUnclean {
+		err = errUnclean
 	}
+	return report, err
 }
 
 func (f *file) removePositions() (geotag.Report, error) {
 	if f.open == nil {
-		report, err := geotag.Scan(bytes.NewReader(f.content), f.size, f.name)
+		report, err := f.scan(bytes.NewReader(f.content))
 		report.Apply(f.content, 0)
 		sum := sha256.Sum256(f.content)
 		f.sum, f.checksum = sum[:], nil
@@ -78,7 +88,7 @@ func (f *file) openWithoutPositions() (_ io.ReadCloser, report geotag.Report, er
 	}
 	err = errors.ErrUnsupported
 	if at, ok := r.(io.ReaderAt); ok {
-		report, err = geotag.Scan(at, f.size, f.name)
+		report, err = f.scan(at)
 	}
 	if err == io.EOF {
 		err = errChanged

@@ -32,7 +32,7 @@ import (
 
 // LetterFlags are the flags of send and reply that choose how a letter goes.
 type LetterFlags struct {
-	Anonymous bool   `help:"Hide the sender from the recipient. This needs no identity, and removes the GPS position from photos and videos."`
+	Anonymous bool   `help:"Hide the sender from the recipient. This needs no identity, and removes the GPS position and other metadata from photos and videos. A photo or video that cannot be cleaned is refused."`
 	Again     bool   `help:"Send a new message, even if the newest message to this recipient is the same, and still waits. Do not repeat such a command after exit code 75."`
 	NoOutbox  bool   `env:"HOLDMAIL_SEND_NO_OUTBOX" help:"If the message cannot be delivered now, do not keep it in the outbox. This is for scripts that retry by themselves."`
 	Tag       string `placeholder:"TAG" help:"A label, such as Legal, that the recipient's delivery policy can act on. It is not encrypted, and relays other than holdmail may ignore it."`

@@ -1,154 +1,87 @@
-// Overwrites the position in Exif and in XMP.
-/* global has, asciiOf, numberOf */
-/* exported cleanExif */
+// Keeps what may stay of Exif and of XMP.
+/* global has, asciiOf, asciiBytes, numberOf */
+/* exported cleanExif, cleanXMP */
 'use strict';
 
-// The tags of Exif that lead to a position.
-const XMP_TAG = 0x02bc;
+// The tags of Exif that lead to further directories.
 const EXIF_TAG = 0x8769;
-const GPS_TAG = 0x8825;
-const POSITION_TAGS = [2, 4, 6, 20, 22, 28]; // latitude, longitude and altitude; the destination; the area's name
+const INTEROP_TAG = 0xa005;
+
+/** @type {Record<number, number>} The tags that may stay, with the most bytes that their values have. */
+const KEPT_TAGS = {
+  0x0112: 4, [EXIF_TAG]: 4, [INTEROP_TAG]: 4, // the orientation
+  0xa001: 4, 0x0001: 4, 0xa500: 8, 0x013e: 16, 0x013f: 48, // the colour space in two forms, gamma, white point and primaries
+  0xb000: 4, 0xb001: 4, 0xb002: 256, // the index of a JPEG's images, which leads to the gain map
+  0x9003: 20, 0x0132: 20, 0x9011: 7, // the time of capture in two forms, and its zone, which only the pages keep
+};
 
 const ENTRY_BYTES = 12;
+const MAX_PREFIX_BYTES = 12; // before the header of Exif, where each format has its own signature
 const UNIT_BYTES = [1, 1, 1, 2, 4, 8, 1, 1, 2, 4, 8, 4, 8]; // for each type of value
-const MAX_DIRECTORIES = 8;
 
-/** Matches exif:GPSLatitude, and the names that drones and apps use. */
-const XMP_NAME = String.raw`[\w.-]{1,40}:(?:gps\w*|\w{0,40}(?:latitude|longt?itude|altitude)|\w{0,40}target(?:lat|lon))`;
-/** Matches an attribute with its value, or the start of an element. Group 1 or 2 has the name. */
-const XMP_PROPERTY = String.raw`[ \t\r\n](${XMP_NAME})[ \t\r\n]*=[ \t\r\n]*(?:"[^"]*"|'[^']*')|<(${XMP_NAME})[ \t\r\n/>]`;
-const BLANK = 0x20;
-
-/** @type {Cleaner} It empties each GPS directory that has a position. */
+/** @type {Cleaner} What it cannot read does not stay. */
 function cleanExif(block) {
-  const tiff = block.subarray(has(block, 0, 'Exif\0\0') ? 6 : 0);
-  const hasHeader = has(tiff, 0, 'II*\0') || has(tiff, 0, 'MM\0*');
-  return hasHeader && tiff.length >= 8 && new Exif(tiff, 4 * block.length).clean();
-}
-
-class Exif {
-  #block;
-  #room;
-  #isLittleEndian;
-  #isDamaged = false;
-
-  /**
-   * @param {Block} block
-   * @param {number} room for all that is read, because entries that share one value could cause any amount of work
-   */
-  constructor(block, room) {
-    this.#block = block;
-    this.#room = room;
-    this.#isLittleEndian = has(block, 0, 'II');
+  const kept = new Uint8Array(block.length);
+  for (let at = 0; at <= MAX_PREFIX_BYTES && at + 8 <= block.length; at++) {
+    if (!has(block, at, 'II*\0') && !has(block, at, 'MM\0*')) continue;
+    kept.set(block.subarray(0, at + 8));
+    copyDirectory(block.subarray(at), kept.subarray(at), { ...KEPT_TAGS }, 4);
+    break;
   }
-
-  clean() {
-    const queue = [this.#number(this.#block, 4, 4)];
-    for (let i = 0; i < Math.min(queue.length, MAX_DIRECTORIES); i++) {
-      for (const offset of this.#cleanDirectory(queue[i] ?? 0)) {
-        if (offset !== 0 && queue.length <= MAX_DIRECTORIES && !queue.includes(offset)) queue.push(offset);
-      }
-    }
-    return !this.#isDamaged && queue.length <= MAX_DIRECTORIES;
-  }
-
-  /**
-   * Returns the offsets of the directories to which this one leads.
-   * @param {number} offset
-   */
-  #cleanDirectory(offset) {
-    const entries = this.#entriesAt(offset);
-    if (!entries) return [];
-    const next = [];
-    for (const entry of entries) {
-      const [tag, pointer] = [this.#number(entry, 0, 2), this.#number(entry, 8, 4)];
-      if (tag === EXIF_TAG) next.push(pointer);
-      if (tag === GPS_TAG && pointer !== 0) this.#cleanGPS(pointer);
-      if (tag === XMP_TAG && !cleanXMP(this.#valueOf(entry) ?? new Uint8Array())) this.#isDamaged = true;
-    }
-    const end = offset + 2 + ENTRY_BYTES * entries.length;
-    if (end + 4 <= this.#block.length) next.push(this.#number(this.#block, end, 4));
-    return next;
-  }
-
-  /**
-   * Spares a directory without a position, which many cameras write into each photo.
-   * @param {number} offset
-   */
-  #cleanGPS(offset) {
-    const entries = this.#entriesAt(offset) ?? [];
-    if (!entries.some((entry) => POSITION_TAGS.includes(this.#number(entry, 0, 2)))) return;
-    for (const entry of entries) {
-      this.#valueOf(entry)?.fill(0);
-      entry.fill(0);
-    }
-    this.#block.fill(0, offset, offset + 2);
-  }
-
-  /** @param {number} offset */
-  #entriesAt(offset) {
-    const count = this.#slice(offset, 2);
-    const all = count && this.#slice(offset + 2, ENTRY_BYTES * this.#number(count, 0, 2));
-    return all && Array.from({ length: all.length / ENTRY_BYTES }, (_, i) => all.subarray(i * ENTRY_BYTES, (i + 1) * ENTRY_BYTES));
-  }
-
-  /** @param {Block} entry */
-  #valueOf(entry) {
-    const length = (UNIT_BYTES[this.#number(entry, 2, 2)] ?? 1) * this.#number(entry, 4, 4);
-    return length <= 4 ? entry.subarray(8, 8 + length) : this.#slice(this.#number(entry, 8, 4), length);
-  }
-
-  /**
-   * Returns a range after the header.
-   * @param {number} offset
-   * @param {number} length
-   */
-  #slice(offset, length) {
-    if (offset < 8 || offset + length > this.#block.length || length > this.#room) {
-      this.#isDamaged = true;
-      return undefined;
-    }
-    this.#room -= length;
-    return this.#block.subarray(offset, offset + length);
-  }
-
-  /**
-   * @param {Block} bytes
-   * @param {number} offset
-   * @param {number} length
-   */
-  #number(bytes, offset, length) {
-    return numberOf(bytes, offset, length, this.#isLittleEndian);
-  }
-}
-
-/** @type {Cleaner} It replaces the properties of a position with blanks. */
-function cleanXMP(block) {
-  const [xml, property] = [asciiOf(block), new RegExp(XMP_PROPERTY, 'gi')];
-  for (let match = property.exec(xml); match; match = property.exec(xml)) {
-    const name = match[1] ?? match[2] ?? '';
-    const end = match[1] ? property.lastIndex : endOfElement(xml, match.index, name);
-    if (end < 0) {
-      block.fill(BLANK, match.index);
-      return false;
-    }
-    if (!name.startsWith('xmlns:') && !name.endsWith(':GPSVersionID')) block.fill(BLANK, match.index, end);
-    property.lastIndex = end;
-  }
-  return !asciiOf(block).includes('<\0'); // UTF-16
+  return kept;
 }
 
 /**
- * Returns the offset after the element at start, or -1.
- * @param {string} xml
- * @param {number} start
- * @param {string} name
+ * Moves the entries that stay to the front of a directory. Their values keep their places.
+ * @param {Block} tiff
+ * @param {Block} kept
+ * @param {Record<number, number>} tags each is taken once, so directories cannot loop
+ * @param {number} pointer where the offset of the directory is
  */
-function endOfElement(xml, start, name) {
-  const after = (/** @type {number} */ from, /** @type {string} */ text) => {
-    const i = from < 0 ? -1 : xml.indexOf(text, from);
-    return i < 0 ? -1 : i + text.length;
-  };
-  const end = after(start, '>');
-  return end < 0 || xml[end - 2] === '/' ? end : after(after(end, `</${name}`), '>');
+function copyDirectory(tiff, kept, tags, pointer) {
+  const isLittleEndian = has(tiff, 0, 'II');
+  const number = (/** @type {number} */ at, /** @type {number} */ length) => numberOf(tiff, at, length, isLittleEndian);
+  const start = number(pointer, 4);
+  if (start < 8 || start + 2 > tiff.length) return;
+  const end = Math.min(start + 2 + ENTRY_BYTES * number(start, 2), tiff.length);
+  let count = 0;
+  for (let at = start + 2; at + ENTRY_BYTES <= end; at += ENTRY_BYTES) {
+    const [tag, offset] = [number(at, 2), number(at + 8, 4)];
+    const length = (UNIT_BYTES[number(at + 2, 2)] ?? 4) * number(at + 4, 4);
+    const isOutside = length > 4 && offset + length > tiff.length;
+    if (length === 0 || length > (tags[tag] ?? 0) || isOutside) continue;
+    delete tags[tag];
+    kept.set(tiff.subarray(at, at + ENTRY_BYTES), start + 2 + ENTRY_BYTES * count++);
+    if (length > 4) kept.set(tiff.subarray(offset, offset + length), offset);
+    else if (tag === EXIF_TAG || tag === INTEROP_TAG) copyDirectory(tiff, kept, tags, at + 8);
+  }
+  kept.set(isLittleEndian ? [count, 0] : [0, count], start);
+}
+
+// What may stay of XMP: the orientation, and how to find and apply the gain map of an HDR photo.
+const XMP_SPACES = 'hdrgm|HDRGainMap|HDRToneMap|apdi|G?Container';
+const XMP_PROPERTY = String.raw`(?:${XMP_SPACES}):\w{1,40}|Item:(?:Mime|Semantic|Length|Padding)|tiff:Orientation`;
+const XMP_VALUE = String.raw`[\w:/.#+-]{0,60}`;
+
+/** It has groups for the slash of an end tag, the name, the attributes, and a value that follows. */
+const XMP_TAG = new RegExp(String.raw`<(/?)([\w:.-]{1,60})([^<>]*)>(${XMP_VALUE})`, 'g');
+/** It has a group for an element that may have a value. */
+const KEPT_ELEMENT = new RegExp(`^(?:x:xmpmeta|rdf:(?:RDF|Description|Seq)|(rdf:li|${XMP_PROPERTY}))$`);
+const KEPT_ATTRIBUTE = new RegExp(`[ \t\r\n](?:xmlns:(?:x|rdf|tiff|Item|${XMP_SPACES})|rdf:parseType|${XMP_PROPERTY})=["']${XMP_VALUE}["']`, 'g');
+
+/** @type {Cleaner} Blanks follow what stays. */
+function cleanXMP(block) {
+  let [kept, depth] = ['', 0]; // the depth within an element that does not stay
+  for (const [, slash, name = '', attributes = '', value] of asciiOf(block).matchAll(XMP_TAG)) {
+    const [isEmpty, element] = [attributes.endsWith('/'), KEPT_ELEMENT.exec(name)];
+    if (depth === 0 && element) {
+      kept += `<${slash}${name}${attributes.match(KEPT_ATTRIBUTE)?.join('') ?? ''}${isEmpty ? '/' : ''}>`;
+      if (element[1] && !slash && !isEmpty) kept += value;
+    } else if (slash) {
+      depth--;
+    } else if (!isEmpty) {
+      depth++;
+    }
+  }
+  return asciiBytes(kept.padEnd(block.length));
 }

@@ -10,8 +10,8 @@ const { scanForPositions, applyPatches } = runInThisContext(`${scripts.join('')}
 const results = [];
 for (const { name, content } of await json(process.stdin)) {
   const file = new Uint8Array(Buffer.from(content, 'base64'));
-  const { patches, isUnchecked } = await scanForPositions({ name, size: file.length }, async (start, end) => file.subarray(start, end));
+  const { patches, isUnclean } = await scanForPositions({ name, size: file.length }, async (start, end) => file.subarray(start, end));
   applyPatches(patches, file, 0);
-  results.push({ content: Buffer.from(file).toString('base64'), isUnchecked });
+  results.push({ content: Buffer.from(file).toString('base64'), isUnclean });
 }
 process.stdout.write(JSON.stringify(results));

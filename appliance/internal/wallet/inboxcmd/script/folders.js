@@ -89,6 +89,11 @@ class DroppedFolder {
     return this.#members.flatMap(({ path, content }) => content ? { path, content } : []);
   }
 
+  /** Returns the files that are not to go exactly as they are. */
+  cleanedFiles() {
+    return this.keepsPositions ? [] : this.#files().map(({ content }) => content);
+  }
+
   /** Ends the reading. */
   discard() {
     this.#discarded.abort();
@@ -125,14 +130,14 @@ class DroppedFolder {
     if (this.stage === 'listing') return [];
     if (this.stage === 'checking') return [{ text: 'Looking for GPS positions…', isWarning: false }];
     const located = this.#files().filter(({ content }) => content.position?.without);
-    const unchecked = this.#files().filter(({ content }) => content.position?.isUnchecked);
-    const notes = unchecked.length > 0 ? [{ text: `A GPS position may be left in what could not be checked: ${someOf(unchecked)}.`, isWarning: true }] : [];
+    const unclean = this.#files().filter(({ content }) => content.position?.isUnclean);
+    const notes = unclean.length > 0 ? [{ text: `A GPS position or a name may be left in what cannot be cleaned: ${someOf(unclean)}.`, isWarning: true }] : [];
     if (located.length === 0) return notes;
     const toggle = () => { this.keepsPositions = !this.keepsPositions; };
     if (this.keepsPositions) {
-      return [...notes, { text: `The GPS position is kept in ${someOf(located)}.`, isWarning: true, choice: ['Remove the positions', toggle] }];
+      return [...notes, { text: `Any GPS position is kept in ${someOf(located)}.`, isWarning: true, choice: ['Remove the positions', toggle] }];
     }
-    return [...notes, { text: `The GPS position is removed from ${someOf(located)}.`, isWarning: false, choice: ['Keep the positions', toggle] }];
+    return [...notes, { text: `Any GPS position is removed from ${someOf(located)}, with other metadata.`, isWarning: false, choice: ['Keep the positions', toggle] }];
   }
 }
 

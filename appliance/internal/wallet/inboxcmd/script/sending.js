@@ -1,5 +1,5 @@
 // Hands a draft to the command, and never repeats it without the owner's consent.
-/* global readRange, readableFile, UnreadableFile, positionsChecked, fileToSend, Refusal, ask, submit, reasonOf, refresh,
+/* global readRange, readableFile, UnreadableFile, positionsChecked, mayGoUnclean, fileToSend, Refusal, ask, submit, reasonOf, refresh,
   attachmentsOf, keptDrafts, changeDraft, showDraft, warnOfDraft */
 /* exported sendDraft, clearUpDoubts */
 'use strict';
@@ -98,6 +98,10 @@ function clearUpDoubts() {
 async function makeAttempt(draft, dropped, recipient, transfer) {
   const { signal } = transfer.stop;
   const [files, folders] = await Promise.all([filesToSend(draft), Promise.all(dropped.map((folder) => folder.toSend(signal)))]);
+  if (!mayGoUnclean([...draft.files, ...dropped.flatMap((folder) => folder.cleanedFiles())])) {
+    changeDraft(draft, 'editing');
+    return;
+  }
   const listings = { files: files.map(({ listing }) => listing), folders: folders.map(({ listing }) => listing) };
   const { token, refusal, limit } = await ask('prepare', { ...recipient, text: draft.text, ...listings }, signal);
   draft.token = token;

@@ -1,6 +1,6 @@
 // Runs the form. The draft exists only in the memory of this page.
 /* global seal, fromBase64, toBase64, Transfer, messageLimit, sizeOf, whileAwake, shrink, findShrinkable, planShrinking, Waiting, guardDoubleTaps */
-/* global keepReadable, closeAllBut, readableFile, UnreadableFile, takeDropsAndPastes, checkPosition, positionsChecked, fileToSend, positionNoteOf */
+/* global keepReadable, closeAllBut, readableFile, UnreadableFile, takeDropsAndPastes, checkPosition, positionsChecked, fileToSend, positionNoteOf, mayGoUnclean */
 'use strict';
 
 /**
@@ -282,6 +282,7 @@ async function upload(current) {
   };
   try {
     await positionsChecked();
+    if (!stopper.signal.aborted && !mayGoUnclean(attachments)) stopper.abort();
     return await current.send(currentDraft(), { signal: stopper.signal, onProgress, onWait: (obstacle) => waiting.setObstacle(obstacle) });
   } finally {
     waiting.close();
