@@ -1,7 +1,7 @@
 // Says which bytes of a picture or video to overwrite, so that only its picture, sound, orientation, colour and time of capture stay.
 // The files of this folder follow those of the Go package geotag, whose tests check both.
 /* global scanJPEG, scanPNG, scanWebP, Movie, beginsWithBox */
-/* exported scanForPositions, from, first, has, isOneOf, asciiOf, asciiBytes, numberOf */
+/* exported scanForPositions, applyPatches, from, first, has, isOneOf, asciiOf, asciiBytes, numberOf */
 'use strict';
 
 /**
