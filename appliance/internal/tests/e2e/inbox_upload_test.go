@@ -53,7 +53,7 @@ func TestTheInboxSendsAVideoOnceAndWhole(t *testing.T) {
 	t.Parallel()
 	inEachBrowser(t, func(t *testing.T, browser string) {
 		s, b, u := newFormSite(t, roomOfTheGuide()...), openTab(t, nil, browser), new(browserTunnel)
-		ben, video := newPenPal(t).at(t, s.url), noiseOf(17_000_000)
+		ben, video := newPenPal(t).at(t, s.url), movieOf(noiseOf(17_000_000), nil)
 		ben.must(t, "contact", "add", "Ann", string(s.ann.DID))
 		near := httptest.NewServer(u)
 		t.Cleanup(near.Close)

@@ -29,16 +29,20 @@ func locatedPhoto(t testing.TB) (located, plain []byte) {
 	return with(start + gps), with(start + strings.Repeat("\x00", len(gps)))
 }
 
+func box(kind string, body []byte) []byte {
+	n := 8 + len(body)
+	return slices.Concat([]byte{byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n)}, []byte(kind), body)
+}
+
+func movieOf(frames, index []byte) []byte {
+	return slices.Concat(box("ftyp", []byte("isom")), box("mdat", frames), box("moov", index))
+}
+
 // locatedVideo returns an MP4 with a position in an old index and after its frames, and the same without.
 func locatedVideo(frameBytes int) (located, plain []byte) {
-	box := func(kind string, body []byte) []byte {
-		n := 8 + len(body)
-		return slices.Concat([]byte{byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n)}, []byte(kind), body)
-	}
 	const position = "\x00\x12\x15\xc7+52.5200+013.4050/"
 	with := func(old, metadata []byte) []byte {
-		frames := slices.Concat(old, bytes.Repeat([]byte{7}, frameBytes-len(old)))
-		return slices.Concat(box("ftyp", []byte("isom")), box("mdat", frames), box("moov", metadata))
+		return movieOf(slices.Concat(old, bytes.Repeat([]byte{7}, frameBytes-len(old))), metadata)
 	}
 	metadata := box("udta", box("\xa9xyz", []byte(position)))
 	return with(box("hoov", metadata), metadata), with(box("free", make([]byte, len(metadata))), box("free", make([]byte, len(metadata)-8)))
