@@ -21,11 +21,11 @@ type File struct {
 	io.Reader
 	io.ReaderAt
 	io.Closer
-	size int64
+	Bytes int64
 }
 
-// Size returns where the file ends.
-func (f File) Size() int64 { return f.size }
+// Size returns Bytes.
+func (f File) Size() int64 { return f.Bytes }
 
 // FileAt returns a function that opens a File. It refuses what has replaced the listed one, which may be a link to anywhere.
 // Before the first reading no bytes can be compared, so until then the file may only grow.

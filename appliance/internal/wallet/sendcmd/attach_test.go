@@ -13,6 +13,9 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/folder"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/sending"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
 
@@ -156,5 +159,18 @@ func TestTheSpoolHasNoNameAndALimit(t *testing.T) {
 	s.close()
 	if left, err := os.ReadDir(s.folder); len(left) > 0 || err != nil {
 		t.Errorf("the folder has %v, %v; want nothing", left, err)
+	}
+}
+
+func TestAVideoThatGrowsAfterItsListingIsCleanedToItsEnd(t *testing.T) {
+	const start, rest = "\x00\x00\x00\x0cftypisom\x00\x00\x00\x10moov\x00\x00\x00\x08free", "\x00\x00\x00\x0eudtaBerlin"
+	top := tree(t, "a.mp4")
+	wallettest.WantError(t, os.WriteFile(filepath.Join(top, "a.mp4"), []byte(start), 0o600), "")
+	entries, err := folder.Lister{}.List(top)
+	wallettest.WantError(t, errors.Join(err, os.WriteFile(filepath.Join(top, "a.mp4"), []byte(start+rest), 0o600)), "")
+	notices := 0
+	content, err := sending.WithoutPositions(entries[0], func(notice.Notice) error { notices++; return nil }).Content(t.Context(), 100)
+	if len(content) != len(start+rest) || bytes.Contains(content, []byte("Berlin")) || notices != 1 {
+		t.Errorf("got %q, %v and %d notices; want all of it without the place, and one notice", content, err, notices)
 	}
 }

@@ -18,7 +18,7 @@ var errUnclean = errors.New("its metadata cannot be removed, and may tell who ma
 	"leave it out, convert it to a plain JPEG, PNG or MP4, or put it into a ZIP file to send it as it is")
 
 // RemovePositions removes the metadata of pictures and videos, and says so. It fails for a file that it cannot clean. It
-// overwrites the content that Attach was given. A file from AttachReader must be an io.ReaderAt, and is not changed.
+// overwrites the content that Attach was given. A file from AttachReader must be a sizedReader, and is not changed.
 func (d *Draft) RemovePositions(notify notice.Func) error {
 	for i := range d.files {
 		f := &d.files[i]
@@ -32,13 +32,14 @@ func (d *Draft) RemovePositions(notify notice.Func) error {
 	return nil
 }
 
-// WithoutPositions is like Draft.RemovePositions for a file in a folder, which must be an io.ReaderAt. It does its work
+// WithoutPositions is like Draft.RemovePositions for a file in a folder, which must be a sizedReader. It does its work
 // when the file is opened.
 func WithoutPositions(e folder.Entry, notify notice.Func) folder.Entry {
-	original := file{name: e.Path, size: e.Size, open: e.Open}
+	original, hasTold := file{name: e.Path, open: e.Open}, false
 	e.Open = func() (io.ReadCloser, error) {
 		r, report, err := original.openWithoutPositions()
-		if err == nil {
+		if err == nil && !hasTold {
+			hasTold = true
 			tellOfPositions(notify, displayname.Quote(original.name), report)
 		}
 		return r, err
@@ -52,9 +53,15 @@ func tellOfPositions(notify notice.Func, name string, report geotag.Report) {
 	}
 }
 
+// sizedReader is an open file, whose reading ends at its Size.
+type sizedReader interface {
+	io.ReaderAt
+	Size() int64
+}
+
 // scan returns errUnclean if metadata may be left.
-func (f *file) scan(content io.ReaderAt) (geotag.Report, error) {
-	report, err := geotag.Scan(content, f.size, f.name)
+func (f *file) scan(content sizedReader) (geotag.Report, error) {
+	report, err := geotag.Scan(content, content.Size(), f.name)
 	if err == nil && report.IsUnclean {
 		err = errUnclean
 	}
@@ -87,7 +94,8 @@ func (f *file) openWithoutPositions() (_ io.ReadCloser, report geotag.Report, er
 		return nil, report, err
 	}
 	err = errors.ErrUnsupported
-	if at, ok := r.(io.ReaderAt); ok {
+	at, isSized := r.(sizedReader)
+	if isSized {
 		report, err = f.scan(at)
 	}
 	if err == io.EOF {
@@ -97,8 +105,5 @@ func (f *file) openWithoutPositions() (_ io.ReadCloser, report geotag.Report, er
 		r.Close()
 		return nil, report, err
 	}
-	return struct {
-		io.Reader
-		io.Closer
-	}{report.Reader(r), r}, report, nil
+	return folder.File{Reader: report.Reader(r), Closer: r, Bytes: at.Size()}, report, nil
 }
