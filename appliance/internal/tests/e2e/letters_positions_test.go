@@ -69,9 +69,9 @@ func TestOnlyAnAnonymousMessageLosesItsPositions(t *testing.T) {
 	s.ann.readsFiles(t, "large", plainPhoto, plainVideo)
 
 	for name, path := range map[string]string{
-		`"joke"`:        gifPath,
-		`"long.avi"`:    savedAs(t, "long.avi", make([]byte, 17_000_000)),
-		`"b/a.jpg.xmp"`: folderWith(t, "trip", map[string][]byte{"b/a.jpg": photo, "b/a.jpg.xmp": []byte("52,31N")}),
+		`"joke"`:             gifPath,
+		`"long.avi"`:         savedAs(t, "long.avi", make([]byte, 17_000_000)),
+		`"trip/b/a.jpg.xmp"`: folderWith(t, "trip", map[string][]byte{"b/a.jpg": photo, "b/a.jpg.xmp": []byte("52,31N")}),
 	} {
 		ben.says(t, 1, []string{"send", to, "refused", "--anonymous", "--attach", photoPath, "--attach", path}, name, "metadata cannot be removed", "leave it out")
 	}

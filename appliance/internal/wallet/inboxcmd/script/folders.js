@@ -166,7 +166,7 @@ async function checksumOf(file, signal) {
  * @param {Uint8Array} bytes
  */
 function withBytes(crc, bytes) {
-  for (let i = 0; i < bytes.length; i++) crc = CRC_TABLE[(crc ^ bytes[i]) & 0xff] ^ (crc >>> 8);
+  for (let i = 0; i < bytes.length; i++) crc = (CRC_TABLE[(crc ^ (bytes[i] ?? 0)) & 0xff] ?? 0) ^ (crc >>> 8);
   return crc;
 }
 
