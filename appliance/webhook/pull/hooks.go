@@ -108,7 +108,8 @@ func CheckHookName(name string) error {
 // an id, and then options such as deadline=3s, which Set explains. It skips empty lines and comments.
 //
 // A path, a filter and a variable may be in quotes, as in to=exec:"C:\Ann Lee\a.bat" and if="name=Ann Lee". Spaces and #
-// are then parts of it, and "" stands for a quote. A backslash never escapes a quote.
+// are then parts of it, and "" stands for a quote. A backslash never escapes a quote. The curly quotes of a word processor
+// count as quotes too.
 func ParseHooks(r io.Reader) (hooks []Hook, err error) {
 	text, err := durable.ReadText(r, maxHooksBytes)
 	if err != nil {
@@ -171,8 +172,12 @@ func (h *Hook) setName(words []string) error {
 	return nil
 }
 
+// curlyQuotes are the quotes with which a word processor opens a value.
+const curlyQuotes = "“”„‘’‚"
+
 // quotedValue matches a value in quotes. A quote has a meaning only where the value of a quoted option begins, and where a
 // full path must begin, before or after the exec: of to=. Anywhere else it is a part of its word, as in a URL.
+// Each kind of quotes has three groups: the to=, or else the other option, and the value.
 var quotedValue = sync.OnceValue(func() *regexp.Regexp {
 	var names []string
 	for _, o := range options() {
@@ -180,7 +185,15 @@ var quotedValue = sync.OnceValue(func() *regexp.Regexp {
 			names = append(names, o.name)
 		}
 	}
-	return regexp.MustCompile(`(?:([\t\pZ](?i:to)=)(?:exec:"|"exec:)|([\t\pZ](?i:` + strings.Join(names, "|") + `)=)")((?:[^"\n]|"")*)"`)
+	opens := func(quotes string) string {
+		return `(?:([\t\pZ](?i:to)=)(?:exec:` + quotes + `|` + quotes + `exec:)|([\t\pZ](?i:` + strings.Join(names, "|") + `)=)` + quotes + `)`
+	}
+	return regexp.MustCompile(strings.Join([]string{
+		opens(`"`) + `((?:[^"\n]|"")*)"`,
+		opens(`[“”„]`) + `(.*?)[“”]\B`,
+		opens(`[‘’‚]`) + `(.*?)[‘’]\B`,                 // an apostrophe in a word ends nothing
+		opens(`[`+curlyQuotes+`]`) + `([^\s"']*)["']?`, // without its partner, it quotes one word
+	}, "|"))
 })
 
 func quote(text string) string { return `"` + strings.ReplaceAll(text, `"`, `""`) + `"` }
@@ -192,7 +205,7 @@ func isQuoted(name string) bool {
 
 // quoteValue returns the value of a quoted option as it is in the line of a hook.
 func quoteValue(value string) string {
-	if strings.ContainsFunc(value, unicode.IsSpace) || strings.HasPrefix(value, `"`) || opensQuote(value) {
+	if strings.ContainsFunc(value, unicode.IsSpace) || strings.IndexAny(value, `"`+curlyQuotes) == 0 || opensQuote(value) {
 		return quote(value)
 	}
 	return value
@@ -217,16 +230,19 @@ const mask = "\x00"
 
 // maskQuoted makes one word of each value with quotes, so that it is neither split nor cut off as a comment.
 func maskQuoted(text string) string {
-	if !strings.Contains(text, `"`) {
+	if !strings.ContainsAny(text, `"`+curlyQuotes) {
 		return text // a fast path, since pull reads the file before each poll
 	}
 	return quotedValue().ReplaceAllStringFunc(text, func(found string) string {
-		parts := quotedValue().FindStringSubmatch(found)
-		masked := mask + hex.EncodeToString([]byte(strings.ReplaceAll(parts[3], `""`, `"`))) + mask
-		if option := parts[2]; option != "" {
+		parts := quotedValue().FindStringSubmatch(found)[1:]
+		for parts[0]+parts[1] == "" {
+			parts = parts[3:]
+		}
+		masked := mask + hex.EncodeToString([]byte(strings.ReplaceAll(parts[2], `""`, `"`))) + mask
+		if option := parts[1]; option != "" {
 			return option + masked
 		}
-		return parts[1] + target.OfCommand(masked)
+		return parts[0] + target.OfCommand(masked)
 	})
 }
 

@@ -20,6 +20,8 @@ func TestThePathOfAProgramMayBeInQuotes(t *testing.T) {
 		`TO="exec:/Ann Lee/a"`:                `/Ann Lee/a`,
 		`to=exec:"/build #1, deadline=1s\"`:   `/build #1, deadline=1s\`,
 		`to=exec:"/say ""hi"" "`:              `/say "hi" `,
+		`to=exec:“/Ann Lee/a”`:                `/Ann Lee/a`,
+		`to=„exec:/Ann Lee/a“`:                `/Ann Lee/a`,
 		`to=exec:"/Ann Lee"/a`:                `/Ann Lee/a`,
 		"to=exec:\"/é\u3000\xe9\"":            "/é\u3000\xe9",
 		`to=exec:/a"b # a quote in a word: "`: `/a"b`,
@@ -31,6 +33,27 @@ func TestThePathOfAProgramMayBeInQuotes(t *testing.T) {
 			got, err := pull.ParseHooks(strings.NewReader(text))
 			if err != nil || !reflect.DeepEqual(got, []pull.Hook{want}) {
 				t.Errorf("ParseHooks(%q) = %+v, %v; want %+v", text, got, err, want)
+			}
+		}
+	}
+}
+
+func TestCurlyQuotesCountAsQuotes(t *testing.T) {
+	for options, want := range map[string][]string{
+		`if=“ref=refs/heads/main”`:          {"ref=refs/heads/main"},
+		`if=“name=Ann #1” if=”b=2” # “c”`:   {"name=Ann #1", "b=2"},
+		`if=„name=Ann Lee“ if="b=2 3"`:      {"name=Ann Lee", "b=2 3"},
+		`if=‘name=Ann’s dog’ if=‚b=2‘`:      {"name=Ann’s dog", "b=2"},
+		`if=“name=James’ "dog"”`:            {`name=James’ "dog"`},
+		`if=“a=1"`:                          {"a=1"},
+		`if=“a=1`:                           {"a=1"},
+		`if=title=“Hi” if="title=a if=“b”"`: {"title=“Hi”", "title=a if=“b”"},
+		`if="“a”=1"`:                        {"“a”=1"},
+	} {
+		hook := pull.Hook{ID: "abc", Name: "abc", If: want}
+		for _, text := range []string{"abc " + options + "\r\n# ”", hook.Line()} {
+			if got, err := pull.ParseHooks(strings.NewReader(text)); err != nil || !reflect.DeepEqual(got, []pull.Hook{hook}) {
+				t.Errorf("ParseHooks(%q) = %+v, %v; want the conditions %q", text, got, err, want)
 			}
 		}
 	}

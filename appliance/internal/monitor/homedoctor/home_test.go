@@ -435,8 +435,8 @@ func TestAFieldThatPushesLackIsAProblem(t *testing.T) {
 
 func TestQuotesInAFilterGetAHint(t *testing.T) {
 	for option, want := range map[string]bool{
-		`if='ref=main'`: true, `if=ref="main"`: true, `match=ref=a,'v*'`: true, `unless=“deleted=true”`: true, `on='push,release'`: true,
-		`if="ref=main"`: false, `if=name=O'Neil,D'Arcy`: false, `unless="message=Revert ""*"""`: false,
+		`if='ref=main'`: true, `if=ref="main"`: true, `match=ref=a,'v*'`: true, `unless=deleted=“true”`: true, `on='push,release'`: true,
+		`if="ref=main"`: false, `unless=“deleted=true”`: false, `if=name=O'Neil,D'Arcy`: false, `unless="message=Revert ""*"""`: false,
 	} {
 		found := homeWith(t, "site site-id verify=github "+option).check(t)
 		wantNone(t, found)
