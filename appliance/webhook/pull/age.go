@@ -8,6 +8,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookage"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/webhook"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/fetch"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
@@ -25,18 +26,18 @@ type date struct {
 // dateOf returns when a delivery reached the relay. It uses the relay's claim, unless the signed timestamp shows that the
 // relay's clock was wrong. The time spent waiting at the relay must confirm that timestamp, since the request could
 // otherwise be a replay attack. A compromised relay gains nothing, because it could claim the signed time anyway.
-func (p *Pull) dateOf(s *sealed, hook Hook, r webhook.Request) date {
-	claimed := s.received()
+func (in *intake) dateOf(s *fetch.Delivery, hook Hook, r webhook.Request) date {
+	claimed := s.Received()
 	sender, err := signature.Of(hook.Verify)
 	if err != nil {
 		return date{Time: claimed}
 	}
 	signed, ok := sender.Time(r)
-	waited, known := s.waited()
+	waited, known := s.Waited()
 	if !ok || !known || signed.Sub(claimed).Abs() <= signature.Tolerance {
 		return date{claimed, ok}
 	}
-	for _, now := range []time.Time{p.Now(), p.Relay.time()} {
+	for _, now := range []time.Time{in.now(), in.relay.time()} {
 		arrived := now.Add(-waited)
 		mayBeEarlier := s.Restarted && signed.After(claimed) && signed.Before(arrived)
 		if signed.Sub(arrived).Abs() <= signature.Tolerance || mayBeEarlier {
@@ -56,22 +57,22 @@ func receiptOf(e journal.Entry) time.Time {
 
 // checkTime reports whether a delivery must stay at the relay because of its date, and why. A future date is accepted,
 // because the ledger remembers the delivery until after that date.
-func (p *Pull) checkTime(s *sealed, d date) (r refusal, refused bool) {
-	age := p.Now().Sub(d.Time)
-	maxAge := p.Journal.MaxAge() + ageSlack
-	forgotten := p.polls.forgotten
+func (in *intake) checkTime(s *fetch.Delivery, d date) (r refusal, refused bool) {
+	age := in.now().Sub(d.Time)
+	maxAge := in.journal.MaxAge() + ageSlack
+	forgotten := in.forgotten
 	if d.signed && age > hookage.Default {
 		// A relay could replay a request with a later receipt time that still fits the signature, so add a margin. Younger
 		// deliveries need none: they are still in the ledger, unless both clocks have jumped.
 		forgotten = forgotten.Add(2 * signature.Tolerance)
 	}
 	// Trust the waiting time that the relay reports only if the ledger goes back far enough to detect a replay.
-	waited, known := s.waited()
-	isYoung := age <= maxAge || known && waited <= maxAge && d.After(p.Journal.Since())
+	waited, known := s.Waited()
+	isYoung := age <= maxAge || known && waited <= maxAge && d.After(in.journal.Since())
 	switch {
-	case !isYoung && p.isYoungAtRelay(d.Time, maxAge):
+	case !isYoung && in.isYoungAtRelay(d.Time, maxAge):
 		return refusal{reason: wrongClock, off: age - maxAge}, true
-	case !d.After(forgotten) && p.isYoungAtRelay(d.Time, hookage.Default):
+	case !d.After(forgotten) && in.isYoungAtRelay(d.Time, hookage.Default):
 		return refusal{reason: wrongClock, off: forgotten.Sub(d.Time)}, true
 	case !d.After(forgotten):
 		return refusal{reason: olderThanLedger, off: forgotten.Sub(d.Time)}, true
@@ -83,19 +84,19 @@ func (p *Pull) checkTime(s *sealed, d date) (r refusal, refused bool) {
 
 // isYoungAtRelay reports whether the relay's clock is behind this computer's, and the delivery is no older than age by the
 // relay's clock. One of the clocks is wrong then: a board without a battery starts in 1970.
-func (p *Pull) isYoungAtRelay(received time.Time, age time.Duration) bool {
-	there := p.Relay.time()
+func (in *intake) isYoungAtRelay(received time.Time, age time.Duration) bool {
+	there := in.relay.time()
 	ageThere := there.Sub(received)
-	return p.Now().Sub(there) > maxClockSkew && -maxClockSkew <= ageThere && ageThere <= age
+	return in.now().Sub(there) > maxClockSkew && -maxClockSkew <= ageThere && ageThere <= age
 }
 
 // fitsAhead returns an error if a delivery from the far future may not enter the ledger. It stays there for long, so a
 // hacked relay must not be able to fill the ledger with such deliveries.
-func (p *Pull) fitsAhead(received time.Time) error {
-	if received.Sub(p.Now()) <= journal.Keep {
+func (in *intake) fitsAhead(received time.Time) error {
+	if received.Sub(in.now()) <= journal.Keep {
 		return nil
 	}
-	if u := p.Journal.Usage(); u.LedgerBytes > u.LedgerMax/2 {
+	if u := in.journal.Usage(); u.LedgerBytes > u.LedgerMax/2 {
 		return journal.ErrLedgerFull
 	}
 	return nil
@@ -111,9 +112,9 @@ func (r *readings) add(now time.Time) {
 
 // earliestNow returns the earliest of the local time, the relay's time, and the previous sample of the local clock.
 // Journal expiry uses it, so that a clock that jumps ahead removes nothing, even if the relay shares that clock.
-func (p *Pull) earliestNow() time.Time {
-	times := []time.Time{p.Now(), p.Relay.time()}
-	if earlier := p.polls.readings.earlier; !earlier.IsZero() {
+func (in *intake) earliestNow() time.Time {
+	times := []time.Time{in.now(), in.relay.time()}
+	if earlier := in.readings.earlier; !earlier.IsZero() {
 		times = append(times, earlier)
 	}
 	return slices.MinFunc(times, time.Time.Compare)
@@ -121,8 +122,8 @@ func (p *Pull) earliestNow() time.Time {
 
 // latestNow returns the later of the time here and the time at the relay. The log counts a delivery's age from it, so
 // that the correction of a clock that was behind removes nothing.
-func (p *Pull) latestNow() time.Time {
-	return times.Later(p.Now(), p.Relay.time())
+func (in *intake) latestNow() time.Time {
+	return times.Later(in.now(), in.relay.time())
 }
 
 const (
@@ -179,13 +180,30 @@ func (all refusals) has(why reason) bool {
 }
 
 // refuse leaves a delivery at the relay because of its time. It logs the first for each reason.
-func (p *Pull) refuse(id string, r refusal) {
-	if _, counted := p.refused[id]; !counted && len(p.refused) >= maxRefused {
+func (in *intake) refuse(id string, r refusal) {
+	if _, counted := in.refused[id]; !counted && len(in.refused) >= maxRefused {
 		return
 	}
-	if !p.refused.has(r.reason) {
-		p.Log.Warn(string(r.reason), "id", id, "off", r.off.Round(time.Second).String())
+	if !in.refused.has(r.reason) {
+		in.log.Warn(string(r.reason), "id", id, "off", r.off.Round(time.Second).String())
 	}
-	r.at = p.Now()
-	p.refused[id] = r
+	r.at = in.now()
+	in.refused[id] = r
+}
+
+// maxLostInReboot is how far a clock without a battery goes back in a power cut. Such a machine saves its time each hour.
+const maxLostInReboot = 2 * time.Hour
+
+// noteAge records how old a new delivery is. If the clocks disagree, it uses the highest estimate.
+func (in *intake) noteAge(e *journal.Entry, s *fetch.Delivery) {
+	now := in.now().Round(0) // Round drops the monotonic clock, which stands still while the computer sleeps
+	age := now.Add(s.Ahead).Sub(e.Received)
+	waited, known := s.Waited()
+	if !known || s.Restarted {
+		age = max(age, now.Sub(e.Received)).Abs() // it is negative if a clock has gone back
+	}
+	if s.Restarted && waited > age+maxLostInReboot {
+		waited = 0 // implausible: the relay derives the wait from its TTL, which must have been raised
+	}
+	e.Age, e.Fetched = max(age, waited), now
 }

@@ -101,16 +101,24 @@ func TestAfterACrashWhatTheRelayHasHandedOutBeforeIsMarked(t *testing.T) {
 	}
 }
 
-type brokenConnection struct{ error }
-
-func (brokenConnection) Unwrap() error { return pull.ErrUnreachable }
-func (brokenConnection) MayHaveRun()   {}
+func TestAfterACrashAScriptGetsAMarkOnlyForWhatWasHandedOut(t *testing.T) {
+	h := newSite(t, "")
+	h.crash() // the hook may have had a URL then
+	again, restarted := h.seal("again", h.now, gitHubEvent("again", "push", "a")), h.seal("restarted", h.now, gitHubEvent("restarted", "push", "b"))
+	again.Attempt, restarted.Restarted = 2, true
+	h.relay.add(again, restarted)
+	h.pullOnceWith(scripted{h.handler})
+	if got := h.handler.repeats(); !slices.Equal(got, []string{"again"}) {
+		t.Errorf("%q are marked, want again", got)
+	}
+}
 
 func TestADeliveryWhoseProgramStoppedMeanwhileWaitsAndIsMarked(t *testing.T) {
 	h := newSite(t, "")
 	h.push("v1")
-	h.handler.answer = func(pull.Delivery) (webhook.Response, error) {
-		return webhook.Response{}, brokenConnection{errors.New("connection refused")}
+	h.handler.answer = func(d pull.Delivery) (webhook.Response, error) {
+		d.MayHaveRun()
+		return webhook.Response{}, pull.ErrUnreachable
 	}
 	if err := h.pullOnce(); !errors.Is(err, pull.ErrUnreachable) {
 		t.Fatalf("got %v, want ErrUnreachable", err)

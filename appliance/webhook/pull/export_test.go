@@ -7,22 +7,25 @@ import (
 	"io"
 	"net/http"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/fetch"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/retry"
 )
 
 // ShortPauses makes the pauses of a Pull short.
 func (p *Pull) ShortPauses() {
-	short := backoff{min: time.Millisecond, max: 2 * time.Millisecond}
-	p.pauses = pauses{relay: backoff{min: time.Millisecond, max: 10 * time.Millisecond}, poll: short, journal: short, probe: short, retry: short, gathering: time.Hour}
+	short := retry.Backoff{Min: time.Millisecond, Max: 2 * time.Millisecond}
+	p.pauses = pauses{relay: retry.Backoff{Min: time.Millisecond, Max: 10 * time.Millisecond}, poll: short, journal: short, probe: short, retry: short, gathering: time.Hour}
 }
 
 // SetGathering changes how long a hook waits for the end of a backlog.
 func (p *Pull) SetGathering(d time.Duration) { p.pauses.gathering = d }
 
 // SetRetryPause changes the pause between the tries of a delivery.
-func (p *Pull) SetRetryPause(d time.Duration) { p.pauses.retry = backoff{min: d, max: d} }
+func (p *Pull) SetRetryPause(d time.Duration) { p.pauses.retry = retry.Backoff{Min: d, Max: d} }
 
 // SetProbePause changes the pause between the probes of a target that cannot be reached.
-func (p *Pull) SetProbePause(d time.Duration) { p.pauses.probe = backoff{min: d, max: d} }
+func (p *Pull) SetProbePause(d time.Duration) { p.pauses.probe = retry.Backoff{Min: d, Max: d} }
 
 // SetTransport replaces the transport.
 func (r *Relay) SetTransport(t http.RoundTripper) { r.http.Transport = t }
@@ -58,7 +61,7 @@ func (r *Relay) SetConnectionAge(d time.Duration) {
 
 // Next polls once, without a wait.
 func (r *Relay) Next(ctx context.Context) error {
-	_, err := r.next(ctx, 0, maxBatch, "", time.Now())
+	_, err := r.next(ctx, 0, fetch.MaxBatch, "", time.Now())
 	return err
 }
 
@@ -71,12 +74,12 @@ func (r *Relay) Acknowledge(ctx context.Context, id string) error {
 func Route(h Hook, sent string) (path string, err error) { return h.route(sent) }
 
 // LongPollPauses makes the pauses between polls longer than a test.
-func (p *Pull) LongPollPauses() { p.pauses.poll = backoff{min: time.Hour, max: time.Hour} }
+func (p *Pull) LongPollPauses() { p.pauses.poll = retry.Backoff{Min: time.Hour, Max: time.Hour} }
 
 // ReadDeliveries reads an answer with deliveries, and returns their ids.
 func ReadDeliveries(answer io.Reader, max int) (ids []string, err error) {
-	b, err := readBatch(answer, max)
-	for _, d := range b.deliveries {
+	b, err := fetch.ReadBatch(answer, max)
+	for _, d := range b.Deliveries {
 		ids = append(ids, d.ID)
 	}
 	return ids, err

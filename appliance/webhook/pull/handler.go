@@ -3,16 +3,14 @@ package pull
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"sync"
 	"time"
-	"unicode/utf8"
 
-	"github.com/holdmail/holdmail/appliance/internal/base/times"
-	"github.com/holdmail/holdmail/appliance/internal/hooks/eventfilter"
 	"github.com/holdmail/holdmail/appliance/webhook"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/fetch"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/identity"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
 
 // ErrUnreachable is wrapped by a Handler's error if the request never reached the program behind the handler. The
@@ -28,8 +26,8 @@ type Handler interface {
 	// The header Retry-After can say when. Other statuses settle the delivery: the target has accepted it, or refused it with
 	// 400 or more. A redirect other than 303 sets it aside.
 	//
-	// Deliver may be called twice with the same ID if this program was killed before
-	// it could record the first call. The second call then has Repeat set. ctx ends some time after Run is told to stop.
+	// Deliver may be called twice with the same ID if this program was killed or stopped before it could record the first
+	// call. The second call then has Repeat set, as it has after a 502 or a 504. ctx ends some time after Run is told to stop.
 	Deliver(ctx context.Context, d Delivery) (webhook.Response, error)
 }
 
@@ -41,7 +39,7 @@ type Delivery struct {
 	Waited   bool      // it has waited for more than a minute, so the handler must measure a signature's age from Received
 	// Repeat means that the ledger has an identical earlier request for this target, with no id or timestamp to tell the two
 	// apart. If the hook verifies a sender, only signed ids and timestamps count. Both requests may be genuine, such as two
-	// heartbeats. Repeat is also set when the owner replays the delivery, and if it may have run before a crash.
+	// heartbeats. Repeat is also set when the owner replays the delivery, and if an earlier try may have run.
 	Repeat  bool
 	Path    string // the decoded and clean path below the hook; "" if the sender called the hook's own URL
 	Request webhook.Request
@@ -59,123 +57,28 @@ type Delivery struct {
 	Stdout io.Writer
 	// Exited, unless it is nil, takes the exit code of a program for the log. Call it before Deliver returns.
 	Exited func(code int)
+	// MayHaveRun, unless it is nil, makes all later tries repeats. Call it before Deliver returns if the program may have done
+	// the work without saying so, as after a timeout or a broken connection.
+	MayHaveRun func()
 }
 
 // waitedAfter is the age above which Delivery.Waited is set.
 const waitedAfter = time.Minute
 
-// errUnusable means that a request in the journal cannot be handed over: the journal has lost it,
-// or the hook no longer accepts its path.
-var errUnusable = errors.New("the request cannot be handed over")
-
-// isUnusable reports whether a try has failed because of its request, so that another would fail too.
-func isUnusable(err error) bool {
-	return errors.Is(err, errUnusable) || errors.Is(err, eventfilter.ErrVariable)
-}
-
-// callTarget calls the handler of a target. It reads the request from the journal if d lacks it. Before a script runs, it
-// calls saveStart on the goroutine of Run, and waits for the commit.
-func (p *Pull) callTarget(ctx context.Context, to string, d Delivery, e journal.Entry, saveStart func(saved chan<- error)) (r result) {
-	handler, err := p.Targets(to)
-	if err != nil {
-		return result{err: fmt.Errorf("%w: %w", ErrUnreachable, err)}
+// Open decrypts a delivery of the journal. It returns what a handler gets, except for the hook, of which it
+// knows only the name.
+func Open(key seal.Key, e journal.Entry, sealed []byte) (d Delivery, err error) {
+	d = Delivery{ID: e.ID, Hook: Hook{Name: e.Hook}, Received: receiptOf(e), Waited: time.Since(receiptOf(e)) > waitedAfter}
+	path := ""
+	if d.Request, path, err = fetch.Open(key, e.ID, e.Received, e.HookHash, sealed); err != nil {
+		return d, err
 	}
-	if d.Request.Method == "" {
-		if err := p.loadRequest(&d, e); err != nil {
-			return result{err: fmt.Errorf("%w: %w", errUnusable, err)}
-		}
+	if d.Path, err = identity.PathOf(path); err != nil {
+		d.Path = path // no handler has got this path
 	}
-	s, isScript := handler.(script)
-	if isScript && s.CheckStart(d.Hook) == nil && p.ask(ctx, saveStart) != nil {
-		return result{err: errStopped}
-	}
-	stdout, stderr, began := &tail{}, &tail{}, time.Now()
-	d.Stdout, d.Stderr = stdout, stderr
-	d.Exited = func(code int) { r.exited, r.exitCode = true, code }
-	r.answer, r.err = p.callHandler(ctx, handler, d)
-	if isScript {
-		r.forSender, r.keptBack = scriptAnswer(d.Hook, d.Request, r.answer)
-	} else {
-		r.forSender = new(r.answer)
-	}
-	r.took, r.stdout, r.stderr = time.Since(began), stdout.String(), stderr.String()
-	r.cut = journal.Cut{Stdout: stdout.isCut(), Stderr: stderr.isCut()}
-	if isScript && errors.Is(r.err, errStopped) {
-		r.err = errCutShort
-	}
-	r.cutShort = isScript && (r.err != nil || p.Retries(r.answer.Status)) && ctx.Err() != nil // the signal that stops pull may also have killed the script
-	return r
+	return d, nil
 }
 
-// loadRequest reads the request of a delivery from the journal.
-func (p *Pull) loadRequest(d *Delivery, e journal.Entry) error {
-	request, path, err := p.openSaved(&e)
-	if err != nil {
-		return err
-	}
-	d.Request = request
-	d.Path, err = d.Hook.route(path)
-	return err
-}
-
-// callHandler calls the handler once. After ctx ends, the handler has StopTimeout to
-// finish.
-func (p *Pull) callHandler(ctx context.Context, h Handler, d Delivery) (webhook.Response, error) {
-	ctx, cancel := p.finishing(ctx)
-	defer cancel()
-	d.Waited = p.Now().Sub(d.Received) > waitedAfter
-	answer, err := h.Deliver(ctx, d)
-	if err != nil && ctx.Err() != nil {
-		return answer, errStopped // a stop before the response is not a failure
-	}
-	return answer, err
-}
-
-// finishing returns a context that ends StopTimeout after ctx.
-func (p *Pull) finishing(ctx context.Context) (context.Context, context.CancelFunc) {
-	later, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, func() {
-		times.Sleep(later, p.StopTimeout)
-		cancel()
-	})
-	return later, func() { stop(); cancel() }
-}
-
-// errStopped means that Run was told to stop before the handler had answered.
-var errStopped = errors.New("stopped")
-
-// maxTailBytes is how many bytes the log keeps of each output stream of a program.
-const maxTailBytes = 4 << 10
-
-// tail is a writer that keeps the last maxTailBytes.
-type tail struct {
-	mu   sync.Mutex // guards the rest; a process that a program leaves behind may write later
-	last []byte
-	cut  bool
-}
-
-func (t *tail) Write(b []byte) (int, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.cut = t.cut || len(t.last)+len(b) > maxTailBytes
-	t.last = append(t.last, b[max(0, len(b)-maxTailBytes):]...)
-	t.last = t.last[max(0, len(t.last)-maxTailBytes):]
-	return len(b), nil
-}
-
-func (t *tail) isCut() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.cut
-}
-
-// String returns the bytes, without the rest of a character that was cut.
-func (t *tail) String() string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	start := 0
-	for t.cut && start < utf8.UTFMax-1 && !utf8.RuneStart(t.last[start]) {
-		start++
-	}
-	return string(t.last[start:])
-}
+// IsStray reports whether a delivery that has failed at a target looks like the request of a browser, a link preview
+// or a scanner. Such a failure is no evidence of a fault.
+func IsStray(e journal.Entry, t journal.Target) bool { return e.IsStray(t) }

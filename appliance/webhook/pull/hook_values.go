@@ -18,6 +18,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/target"
 	"github.com/holdmail/holdmail/appliance/webhook"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/identity"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/plan"
 )
 
 // MaxDeadline is how long the sender of a delivery can wait for a response at most.
@@ -120,14 +122,8 @@ func parseDeadline(text string) (time.Duration, error) {
 	return deadline, nil
 }
 
-// The values of Hook.Order.
-const (
-	strict = "strict"
-	latest = "latest"
-)
-
 func parseOrder(text string) (string, error) {
-	if order := spelling.Word(text); order == strict || order == latest {
+	if order := spelling.Word(text); order == plan.Strict || order == plan.Latest {
 		return order, nil
 	}
 	return "", errors.New("want strict or latest")
@@ -179,7 +175,7 @@ func durationText(d time.Duration) string {
 // addPrefixes adds a list such as /webhook/,/webhook-test/ to prefixes.
 func addPrefixes(prefixes []string, list string) ([]string, error) {
 	for path := range strings.SplitSeq(list, ",") {
-		prefix, err := joinSegments(path)
+		prefix, err := identity.JoinSegments(path)
 		if err != nil {
 			return nil, errors.New("want path prefixes, separated by commas, such as /webhook/,/webhook-test/")
 		}

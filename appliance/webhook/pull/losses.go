@@ -87,24 +87,24 @@ func (t TurnedAway) Reason() string {
 
 // logLosses logs the losses that are new since the last report. It remembers the newest times in this report, not the
 // maximum over all reports, because the relay's clock may be set back.
-func (p *Pull) logLosses(losses Losses) {
+func (r *reporter) logLosses(losses Losses) {
 	var turnedAway, expired status.Loss
 	for _, t := range losses.TurnedAway {
-		if t.Last.After(p.status.LastTurnedAway) {
-			p.Log.Warn("the relay has refused requests: "+t.Reason(), "hook", t.Hook, "status", t.Status, "requests", t.Count, "last", t.Last)
+		if t.Last.After(r.status.LastTurnedAway) {
+			r.log.Warn("the relay has refused requests: "+t.Reason(), "hook", t.Hook, "status", t.Status, "requests", t.Count, "last", t.Last)
 		}
 		turnedAway = turnedAway.Plus(status.Loss{Last: t.Last})
 	}
 	for _, e := range losses.Expired {
-		if e.Last.After(p.status.LastExpired) {
-			p.Log.Warn("deliveries have expired at the relay before they were fetched", "hook", e.Hook, "deliveries", e.Count, "last", e.Last)
+		if e.Last.After(r.status.LastExpired) {
+			r.log.Warn("deliveries have expired at the relay before they were fetched", "hook", e.Hook, "deliveries", e.Count, "last", e.Last)
 		}
 		expired = expired.Plus(e.Loss)
 	}
 	if len(losses.TurnedAway) > 0 {
-		p.status.LastTurnedAway = turnedAway.Last
+		r.status.LastTurnedAway = turnedAway.Last
 	}
 	if len(losses.Expired) > 0 {
-		p.status.LastExpired = expired.Last
+		r.status.LastExpired = expired.Last
 	}
 }

@@ -21,9 +21,14 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"math/rand/v2"
 	"runtime"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/fetch"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/loop"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/plan"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/retry"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
@@ -44,7 +49,7 @@ type Pull struct {
 	// the same handler.
 	Targets func(to string) (Handler, error)
 	// Once ends Run when the queue at the relay is empty and each delivery here was tried, or waits behind one that has
-	// failed because its hook has the order "strict".
+	// failed because its hook has the order "strict", or waits for the end of a Retry-After.
 	Once bool
 	// Only, if it is not nil, limits a Run without a Relay to the deliveries with these numbers, those that Again names, and
 	// those that the order "strict" puts before them. All others stay as they are. TryFor is then checked only after a
@@ -55,8 +60,11 @@ type Pull struct {
 	// Retries reports whether a response with this status leads to another try. New sets the rule that Handler describes.
 	Retries func(status int) bool
 	// TryFor is how long a delivery is retried if its target fails, excluding the time in which the computer sleeps. New sets
-	// one hour.
+	// one hour, and 0 means one try. An outage does not count: neither ErrUnreachable, nor 502 and 503 while the target accepts
+	// nothing else. For a script, a test event and a stray request, these statuses count.
 	TryFor time.Duration
+	// TryURLsFor, unless it is 0, takes the place of TryFor, except for scripts, test events and stray requests.
+	TryURLsFor time.Duration
 	// StopTimeout is how long running handlers may take to finish after Run is told to
 	// stop. New sets ten seconds.
 	StopTimeout time.Duration
@@ -72,47 +80,32 @@ type Pull struct {
 	// Now is the clock. New sets time.Now.
 	Now func() time.Time
 
-	eventLoop
-	base    string    // URL of the relay
-	began   time.Time // when Run was called
-	pauses  pauses
-	polls   polls
-	acks    acknowledgements
-	round   round
-	hooks   hookList
-	earlier earlierEvents
-	unsaved changes
+	base   string // URL of the relay
+	pauses pauses
+	loop   *loop.Loop
 
-	unsyncedSince time.Time // when the oldest result without a sync was saved, or zero
+	// Run connects these parts. Only its goroutine uses them.
+	hooks    hookList
+	plan     *plan.Plan
+	fetcher  *fetch.Fetcher
+	runner   runner
+	saver    saver
+	reporter reporter
 
-	pending        map[string]*pending  // the deliveries that are here and not settled, by id
-	arrivals       int                  // how many deliveries have come so far
-	unsavedNew     map[*pending]bool    // the deliveries that the journal does not have yet
-	unsavedDigests map[*pending]bool    // the deliveries with a digest that the journal does not have yet
-	usage          map[string]hookUsage // the keys are hashes of hooks
-	queues         map[queueKey]*targetQueue
-	latest         map[string]*latestHook // the keys are hashes of hooks
-	gathering      map[string]time.Time   // says since when a hook has waited for the end of a backlog, by its hash
-	holds          map[string]hold        // the keys are hashes of hooks
-	turns          []*targetQueue         // the queues that have a delivery to hand over
-	handling       handling
-	keptBytes      int64 // the size of the requests that keepRequest has cached
-	refused        refusals
-	status         Status
-	stop           func() // ends the context of Run
-	failure        error  // the error that ends Run
-	errOnce        error  // with Once, Run returns this error of a relay, a target or a full journal
+	stop      func() // ends the context of Run
+	failure   error  // the error that ends Run
+	unreached error  // with Once, the error of a target that cannot be reached
 }
 
 // pauses holds the backoffs, and how long a hook with the order latest delays its events while a backlog arrives.
 type pauses struct {
-	relay   backoff // the backoff between calls to a relay that fails
-	poll    backoff // the backoff between polls of a relay that does not wait, or sends what cannot be kept
-	journal backoff // the backoff between attempts to write on a full disk
-	probe   backoff // the backoff between calls to a target that cannot be reached
-	retry   backoff // the backoff between tries of a delivery
+	relay   retry.Backoff // between calls to a relay that fails
+	poll    retry.Backoff // between polls of a relay that does not wait, or sends what cannot be kept
+	journal retry.Backoff // between attempts to write on a full disk
+	probe   retry.Backoff // between calls to a target that cannot be reached
+	retry   retry.Backoff // between tries of a delivery
 
-	gathering time.Duration // it is maxGathering, except in tests
+	gathering time.Duration
 }
 
 // New returns a Pull that is complete except for Hooks. to gets the deliveries of all hooks.
@@ -122,18 +115,17 @@ func New(relay *Relay, key seal.Key, to Handler, j *journal.Journal, log *slog.L
 		base = relay.base
 	}
 	return &Pull{
-		Relay: relay, base: base, Key: key, Journal: j, Log: log,
+		Relay: relay, base: base, Key: key, Journal: j, Log: log, loop: loop.New(),
 		Targets: func(string) (Handler, error) { return to, nil },
 		TryFor:  time.Hour, StopTimeout: 10 * time.Second, Now: time.Now, Retries: isRetryable,
 		pauses: pauses{
-			relay: backoff{min: time.Second, max: time.Minute}, poll: backoff{min: 100 * time.Millisecond, max: 5 * time.Second},
-			journal: backoff{min: time.Second, max: 10 * time.Second},
-			probe:   backoff{min: time.Second, max: 8 * time.Second}, retry: backoff{min: time.Second, max: 5 * time.Minute},
-			gathering: maxGathering,
+			relay:     retry.Backoff{Min: time.Second, Max: time.Minute},
+			poll:      retry.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second},
+			journal:   retry.Backoff{Min: time.Second, Max: 10 * time.Second},
+			probe:     retry.Backoff{Min: time.Second, Max: 8 * time.Second},
+			retry:     retry.Backoff{Min: time.Second, Max: 5 * time.Minute},
+			gathering: 30 * time.Second,
 		},
-		eventLoop: newEventLoop(), pending: map[string]*pending{}, queues: map[queueKey]*targetQueue{},
-		unsavedNew: map[*pending]bool{}, unsavedDigests: map[*pending]bool{}, usage: map[string]hookUsage{}, refused: refusals{},
-		gathering: map[string]time.Time{}, holds: map[string]hold{},
 	}
 }
 
@@ -146,133 +138,251 @@ func New(relay *Relay, key seal.Key, to Handler, j *journal.Journal, log *slog.L
 // of a target that cannot be reached, or of a journal that is full.
 func (p *Pull) Run(ctx context.Context) error {
 	ctx, p.stop = context.WithCancel(ctx)
-	defer p.end()
-	p.began = time.Now()
-	p.status.LastTurnedAway = p.Previous.LastTurnedAway
-	p.status.LastExpired = p.Previous.LastExpired
-	p.polls.readings.add(p.Previous.Updated)
-	if err := p.load(); err != nil {
+	defer p.loop.End()
+	defer p.stop()
+	if err := p.connect(); err != nil {
 		return err
 	}
 	if err := p.readHooks(); err != nil {
 		return err
 	}
-	for hookHash := range p.usage {
-		p.gather(hookHash)
+	if n := p.Journal.Usage().OtherKey; n > 0 {
+		p.Log.Warn("deliveries wait for another key; they run if it returns, and leave the log when it needs their room", "deliveries", n)
 	}
 	for {
-		for p.launch(ctx); p.canCommit(); p.launch(ctx) { // each may give the other more to do
-			p.commit()
-		}
+		wake := p.work(ctx)
 		if p.isDone(ctx) {
-			p.withdrawDue()
-			p.warnOfUntried(ctx)
-			return cmp.Or(p.failure, p.errOnce)
+			return p.finish(ctx)
 		}
-		p.wait(ctx, p.longestWait())
-		p.reportLongRun()
+		p.loop.Wait(ctx, p.longestWait(wake))
+		if p.Once && p.Relay != nil && p.plan.Running() > 0 {
+			p.reporter.renew()
+		}
 	}
 }
 
-// statusInterval is how old the status may get while a handler runs.
-const statusInterval = time.Minute
-
-// reportLongRun renews the status while a handler runs. With Once, the polls have ended by then, and doctor takes an old
-// status for a pull that has stopped.
-func (p *Pull) reportLongRun() {
-	if p.Once && p.Relay != nil && p.handling.deliveries > 0 && p.Now().Sub(p.status.Updated) >= statusInterval {
-		p.updateStatus(func(*Status) {})
+// connect builds the parts from the exported fields.
+func (p *Pull) connect() (err error) {
+	requests := &inspector{key: p.Key, journal: p.Journal, base: p.base, hooks: &p.hooks, targets: p.Targets}
+	config := plan.Config{
+		Once: p.Once, Serial: p.Serial, Only: p.Only, TryFor: p.TryFor, TryURLsFor: p.TryURLsFor, Retry: p.pauses.retry,
+		Probe: p.pauses.probe, SenderWait: MaxDeadline, Random: rand.Int64N, History: p.Journal, Inspector: requests,
 	}
+	if p.Relay != nil {
+		config.Gathering = p.pauses.gathering
+	}
+	if p.plan, err = plan.New(config); err != nil {
+		return err
+	}
+	p.reporter = reporter{journal: p.Journal, log: p.Log, now: p.Now, report: p.Report, refused: refusals{}}
+	p.reporter.status = Status{LastTurnedAway: p.Previous.LastTurnedAway, LastExpired: p.Previous.LastExpired}
+	p.runner = runner{inspector: requests, now: p.Now, retries: p.Retries, stopTimeout: p.StopTimeout}
+	p.saver = saver{
+		plan: p.plan, journal: p.Journal, loop: p.loop, reporter: &p.reporter, time: p.time, fail: p.fail,
+		once: p.Once, backoff: p.pauses.journal,
+	}
+	in := &intake{
+		inspector: requests, plan: p.plan, relay: p.Relay, log: p.Log, now: p.Now, time: p.time, fail: p.fail,
+		reloadHooks: p.reloadHooks, refused: p.reporter.refused, began: time.Now(),
+	}
+	in.readings.add(p.Previous.Updated)
+	p.fetcher = &fetch.Fetcher{
+		Sink: in, Loop: p.loop, Key: p.Key, Log: p.Log, Now: p.Now, Report: p.fetched, Once: p.Once, StopTimeout: p.StopTimeout,
+		AfterFailure: p.pauses.relay, AfterNothing: p.pauses.poll,
+	}
+	if p.Relay != nil {
+		p.fetcher.Source = source{p.Relay}
+	}
+	return nil
 }
 
-// longestWait returns how long Run may wait for the next event.
-func (p *Pull) longestWait() time.Duration {
-	switch {
-	case p.round.isOn():
-		return p.round.left()
-	case len(p.pending) > 0:
-		return tick
+// time reads the clocks for the plan.
+func (p *Pull) time() plan.Time { return plan.Time{Wall: p.Now(), Awake: p.loop.Awake()} }
+
+// work starts and saves all that it can, and returns when the plan has more.
+func (p *Pull) work(ctx context.Context) (wake time.Duration) {
+	for { // each may give the other more to do
+		wake = p.launch(ctx)
+		if !p.commit(ctx) {
+			return wake
+		}
 	}
-	return time.Hour
 }
 
 // launch starts all work that can be done now. After ctx has ended, it only acknowledges.
-func (p *Pull) launch(ctx context.Context) {
-	works := ctx.Err() == nil && p.canSaveResults()
-	if running := p.handling.deliveries; works {
-		p.startHandlers(ctx)
-		if running == 0 && p.handling.deliveries > 0 {
-			runtime.Gosched() // the handler goes first, and does not wait until another processor wakes up
+func (p *Pull) launch(ctx context.Context) (wake time.Duration) {
+	works := ctx.Err() == nil && p.saver.hasSpace()
+	wake = p.step(ctx, works)
+	if works && p.fetcher.Poll(ctx) { // the hooks may have changed, or the poll has failed at once
+		wake = p.step(ctx, ctx.Err() == nil)
+	}
+	return wake
+}
+
+// step does what the plan says, and returns when to ask it again.
+func (p *Pull) step(ctx context.Context, mayStart bool) (wake time.Duration) {
+	wasIdle := p.plan.Running() == 0
+	s := p.plan.Next(p.time(), mayStart)
+	if s.Err != nil {
+		p.fail(s.Err)
+	}
+	p.unreached = cmp.Or(s.Unreached, p.unreached)
+	for _, try := range s.Tries {
+		p.start(ctx, try)
+	}
+	if wasIdle && len(s.Tries) > 0 {
+		runtime.Gosched() // the handler goes first, and does not wait until another processor wakes up
+	}
+	for _, a := range s.Acknowledgements {
+		p.fetcher.Acknowledge(a.ID, a.Answer)
+	}
+	p.fetcher.SendAcknowledgements(ctx) // this comes before the status, since senders wait
+	p.reporter.stepped(ctx, s)
+	for _, e := range s.Tried {
+		if p.Tried != nil {
+			p.Tried(e)
 		}
 	}
-	p.endRound()
-	p.sendAcknowledgements(ctx)
-	if works {
-		p.startReload(ctx)
-		p.startPoll(ctx)
+	return s.Wake
+}
+
+// start hands a delivery to its target, and later gives the result to the plan.
+func (p *Pull) start(ctx context.Context, try plan.Try) {
+	id, to, hook := try.Entry.ID, try.Target.To, p.hooks.of(try.Entry)
+	if !try.IsProbe { // a probe of an unreachable target is not shown as running
+		p.Journal.SetRunning(id, to, p.Now())
 	}
+	saveStart := func() error {
+		return p.loop.Ask(ctx, func(saved chan<- error) {
+			p.Journal.SetRunning(id, to, p.Now())
+			p.plan.ScriptStarts(p.time(), id, to)
+			p.saver.then(func() { saved <- nil })
+		})
+	}
+	p.loop.Work(func() func() {
+		r := p.runner.try(ctx, try, hook, saveStart)
+		return func() {
+			p.Journal.SetRunning(id, to, time.Time{})
+			p.plan.Finished(p.time(), id, to, r)
+		}
+	})
+}
+
+// commit saves the changes of the plan, and does what has waited for that. It reports whether it has saved any.
+func (p *Pull) commit(ctx context.Context) bool {
+	began := time.Now()
+	if p.failure != nil || !p.saver.commit() {
+		return false
+	}
+	p.fetcher.Committed(time.Since(began))
+	p.step(ctx, false)
+	p.saver.release()
+	return true
+}
+
+// longestWait returns how long Run may wait for the next event.
+func (p *Pull) longestWait(wake time.Duration) time.Duration {
+	longest := loop.Tick // it keeps the clock of the plan accurate
+	if p.plan.IsEmpty() && wake == plan.Never {
+		longest = time.Hour
+	}
+	return p.fetcher.LongestWait(min(longest, wake-p.loop.Awake()))
 }
 
 // isDone reports whether Run can return.
 func (p *Pull) isDone(ctx context.Context) bool {
 	switch {
-	case p.working > 0 || p.acks.waiting():
+	case p.loop.IsWorking() || p.fetcher.OwesAcknowledgements():
 		return false
 	case ctx.Err() != nil:
 		return true
 	default:
-		return p.Once && p.pausing == 0 && len(p.turns) == 0 && (p.Relay == nil || p.polls.drained)
+		return p.Once && !p.loop.IsPausing() && p.plan.IsIdle() && p.fetcher.IsDrained()
 	}
+}
+
+// finish makes the last commit, and returns the error of Run.
+func (p *Pull) finish(ctx context.Context) error {
+	p.plan.Stop()
+	p.commit(ctx)
+	if ctx.Err() == nil {
+		p.plan.WarnOfUntried()
+		p.step(ctx, false)
+	}
+	return cmp.Or(p.failure, p.unreached, p.fetcher.Err())
 }
 
 // fail ends Run with an error that only a person can help with.
 func (p *Pull) fail(err error) {
 	p.failure = cmp.Or(p.failure, err)
-	p.updateStatus(func(s *Status) { s.Trouble = p.failure.Error() })
+	p.reporter.update(func(s *Status) { s.Trouble = p.failure.Error() })
 	p.stop()
 }
 
-// end ends all goroutines.
-func (p *Pull) end() {
-	p.stop()
-	for p.working > 0 {
-		(<-p.done)()
+// fetched takes the report of a call to the relay.
+func (p *Pull) fetched(r fetch.Report) {
+	if r.BacklogEnded {
+		p.plan.BacklogEnded()
 	}
-	close(p.ended)
+	p.reporter.fetched(r)
 }
 
-// Status describes the state of a Pull.
-type Status struct {
-	Updated        time.Time `json:"said"`
-	Polled         time.Time `json:"heard"`             // when the relay last answered
-	Delivered      time.Time `json:"handed"`            // when the handler last accepted a delivery
-	Trouble        string    `json:"trouble,omitempty"` // what is wrong with the relay or the ledger now
-	Handler        string    `json:"handler,omitempty"` // what is wrong with the handler now
-	RefusedForTime int       `json:"refusedForTime"`    // deliveries that stay at the relay because of their time
-	TimeOff        string    `json:"timeOff,omitempty"` // how far the time of one of them is off
-	Waiting        int64     `json:"waiting"`           // deliveries here that wait for their targets
-	Failed         int64     `json:"failed"`            // deliveries in the log that were refused or set aside
-	LedgerBytes    int64     `json:"ledgerBytes"`
-	LedgerMax      int64     `json:"ledgerMax"`
-
-	// TooOld counts the deliveries in RefusedForTime that are older than MaxAge, and Forgotten those that the ledger
-	// may have forgotten. The others wait until the clocks agree.
-	TooOld    int           `json:"tooOld,omitempty"`
-	Forgotten int           `json:"forgotten,omitempty"`
-	MaxAge    time.Duration `json:"maxAge,omitempty"` // the MaxAge of the journal
-
-	// LastTurnedAway and LastExpired are the times of the newest losses that pull has logged.
-	LastTurnedAway time.Time `json:"lastTurnedAway,omitzero"`
-	LastExpired    time.Time `json:"lastExpired,omitzero"`
+// readHooks calls Hooks. If they have changed, it gives them to the plan, and schedules a registration with the relay.
+func (p *Pull) readHooks() error {
+	hooks, err := p.Hooks()
+	if err != nil || !p.hooks.set(hooks, p.Now()) {
+		return err
+	}
+	p.fetcher.SetHooks(p.hooks.digest(), func(ctx context.Context) (then func(), err error) {
+		losses, err := p.Relay.connect(ctx, p.Key, hooks)
+		return func() { p.reporter.logLosses(losses) }, err
+	})
+	p.plan.SetRules(p.time(), p.hooks.rules())
+	return nil
 }
 
-// updateStatus changes the status and reports it.
-func (p *Pull) updateStatus(change func(*Status)) {
-	change(&p.status)
-	p.status.Updated, p.status.MaxAge = p.Now(), p.Journal.MaxAge()
-	u := p.Journal.Usage()
-	p.status.Waiting, p.status.Failed, p.status.LedgerBytes, p.status.LedgerMax = u.Waiting, u.Failed, u.LedgerBytes, u.LedgerMax
-	if p.Report != nil {
-		p.Report(p.status)
+// reloadHooks reads the hooks again. If that fails, the known hooks stay, and the error
+// is logged once.
+func (p *Pull) reloadHooks() {
+	err := p.readHooks()
+	if err == nil {
+		p.hooks.problem = ""
+		return
 	}
+	if p.hooks.problem != err.Error() {
+		p.Log.Warn("the hooks cannot be read; keeping the previous hooks", "cause", err)
+	}
+	p.hooks.problem = err.Error()
+}
+
+// ErrEnded means that Run has returned.
+var ErrEnded = loop.ErrEnded
+
+// Reload reads the hooks again while Run runs, without waiting for the next poll. Once it returns nil, the relay accepts
+// deliveries for them.
+func (p *Pull) Reload(ctx context.Context) error {
+	return p.loop.Ask(ctx, func(registered chan<- error) {
+		if err := p.readHooks(); err != nil {
+			registered <- err
+			return
+		}
+		p.fetcher.Register(registered)
+	})
+}
+
+// Again changes deliveries in the journal while Run runs, and hands over those that are waiting afterwards. change is
+// called on the goroutine of Run. Again returns once the changes are saved, or journal.ErrNotFound if the log lacks one of
+// the deliveries.
+func (p *Pull) Again(ctx context.Context, numbers []uint64, change func(*journal.Entry)) error {
+	return p.loop.Ask(ctx, func(saved chan<- error) {
+		p.reloadHooks() // the owner may just have corrected them
+		if err := p.plan.Change(p.time(), numbers, change); err != nil {
+			saved <- err
+			return
+		}
+		p.saver.then(func() {
+			p.reporter.recount()
+			saved <- nil
+		})
+	})
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/network/idle"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/webhook"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/fetch"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
 
@@ -120,7 +121,7 @@ func (s RelayStatus) CheckKey(k seal.Key) error {
 
 // next leases up to max deliveries, and waits for the first. registered is the digest of the hooks that the relay
 // should have, or "". now tells the relay the time, in case its clock is far behind.
-func (r *Relay) next(ctx context.Context, wait time.Duration, max int, registered string, now time.Time) (b batch, err error) {
+func (r *Relay) next(ctx context.Context, wait time.Duration, max int, registered string, now time.Time) (b fetch.Batch, err error) {
 	query := url.Values{"wait": {strconv.Itoa(int(wait.Seconds()))}, "max": {strconv.Itoa(max)}}
 	query.Set("now", strconv.FormatInt(now.UnixMilli(), 10))
 	if registered != "" {
@@ -130,10 +131,10 @@ func (r *Relay) next(ctx context.Context, wait time.Duration, max int, registere
 	defer cancel(nil)
 	err = r.call(ctx, call{
 		method: http.MethodGet, path: "/relay/v1/next?" + query.Encode(), wait: wait, slow: true,
-		read: func(body io.Reader) (err error) { b, err = readBatch(body, max); return err },
+		read: func(body io.Reader) (err error) { b, err = fetch.ReadBatch(body, max); return err },
 	})
 	if context.Cause(ctx) == errBroken { // net/http's automatic retry may have succeeded before the cancellation
-		return batch{}, errBroken
+		return fetch.Batch{}, errBroken
 	}
 	return b, err
 }
@@ -179,6 +180,21 @@ func (r *Relay) acknowledge(ctx context.Context, ids []string, answers map[strin
 	}{ids, answers}
 	return r.call(ctx, call{method: http.MethodPost, path: "/relay/v1/ack", body: body})
 }
+
+// source is a Relay as a fetch.Source.
+type source struct{ *Relay }
+
+func (s source) Next(ctx context.Context, wait time.Duration, max int, registered string, now time.Time) (fetch.Batch, error) {
+	return s.next(ctx, wait, max, registered, now)
+}
+
+func (s source) Acknowledge(ctx context.Context, ids []string, answers map[string]webhook.Response) error {
+	return s.acknowledge(ctx, ids, answers)
+}
+
+func (s source) Renew() bool     { return s.connections.renew() }
+func (s source) MaxBatch() int64 { return s.maxBatch.Load() }
+func (s source) Time() time.Time { return s.time() }
 
 const (
 	maxShortAnswerBytes = 64 << 10 // limits all responses without deliveries
@@ -292,7 +308,7 @@ func statusError(res *http.Response) error {
 	text, _ := io.ReadAll(io.LimitReader(res.Body, maxShortAnswerBytes))
 	err := fmt.Errorf("the relay answered %d: %+.300q", res.StatusCode, strings.TrimSpace(string(text)))
 	if res.StatusCode == http.StatusServiceUnavailable {
-		return unavailable{err}
+		return fetch.Unavailable{Err: err}
 	}
 	return refused{err, res, text}
 }
@@ -318,9 +334,6 @@ func (c cleaned) Error() string { return c.text }
 
 // Unwrap returns the original error.
 func (c cleaned) Unwrap() error { return c.cause }
-
-// unavailable is the error of a relay that is down for now, or out of space.
-type unavailable struct{ error }
 
 // cleanError makes err short and safe to print, and removes the token from it: some servers
 // answer with a copy of the request.

@@ -17,6 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 )
 
@@ -33,6 +34,23 @@ func (h *home) answerPolls(next http.HandlerFunc) {
 	}))
 	h.Cleanup(s.Close)
 	h.relay.url = s.URL
+}
+
+func TestASingleRunEndsWithAnErrorIfTheRelayGoesAwayBeforeAnAcknowledgement(t *testing.T) {
+	h := newHome(t)
+	d := h.seal("d1", h.now, post("a"))
+	d.Live = true
+	h.relay.add(d)
+	h.handler.answer = func(pull.Delivery) (webhook.Response, error) {
+		h.relay.set(func() { h.relay.down = true })
+		return webhook.Response{Status: 200}, nil
+	}
+	if err := h.pullOnce(); err == nil {
+		t.Error("the run ends without an error")
+	}
+	h.relay.set(func() { h.relay.down = false })
+	h.mustPullOnce()
+	h.expect("d1", "d1")
 }
 
 // A compromised relay, or another server, may send such answers.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -93,6 +94,68 @@ func TestAWebServerIsRunningWithoutASavedStart(t *testing.T) {
 	}
 	if got, want := h.entry(1).Targets[0], (journal.Target{State: journal.Waiting, Marked: true}); got != want {
 		t.Errorf("after a kill, the log has %+v, want %+v", got, want)
+	}
+}
+
+func TestTheTryAfterAStopOrAKillIsARepeatAlsoAtAnotherTarget(t *testing.T) {
+	for _, isScript := range []bool{false, true} {
+		for _, kill := range []bool{false, true} {
+			h := newSite(t, "to=http://old")
+			h.push("v1")
+			h.interrupt(isScript, kill)
+			h.push("v2")
+			h.setOptions("verify=github to=http://new")
+			h.mustPullOnce()
+			if got := h.handler.repeats(); !slices.Equal(got, []string{"v1"}) {
+				t.Errorf("script: %v, kill: %v: %q are marked, want v1", isScript, kill, got)
+			}
+		}
+	}
+}
+
+// scripted makes a handler a script.
+type scripted struct{ *handler }
+
+func (scripted) CheckStart(pull.Hook) error { return nil }
+
+func TestWhichFailuresMayHaveRun(t *testing.T) {
+	for _, tt := range []struct {
+		name     string
+		isScript bool
+		status   int // 0 stands for an error
+		exits    bool
+		want     bool
+	}{
+		{name: "500", status: 500},
+		{name: "502", status: 502, want: true},
+		{name: "503", status: 503},
+		{name: "504", status: 504, want: true},
+		{name: "an error of a handler"},
+		{name: "a script that exits", isScript: true, exits: true},
+		{name: "a script that is killed or timed out", isScript: true, want: true},
+	} {
+		h := newSite(t, "")
+		h.push("v1")
+		h.handler.answer = func(d pull.Delivery) (webhook.Response, error) {
+			if tt.exits {
+				d.Exited(1)
+			}
+			if tt.status == 0 {
+				return webhook.Response{}, errors.New("it has failed")
+			}
+			return webhook.Response{Status: tt.status}, nil
+		}
+		var to pull.Handler = h.handler
+		if tt.isScript {
+			to = scripted{h.handler}
+		}
+		h.pullOnceWith(to)
+		h.fail("v1")
+		h.pullOnceWith(to)
+		h.pullOnceWith(to)
+		if got := h.handler.got; len(got) != 3 || got[0].Repeat || got[1].Repeat != tt.want || got[2].Repeat != tt.want {
+			t.Errorf("%s: %d of %d tries are marked; want three tries, and both retries marked: %v", tt.name, len(h.handler.repeats()), len(got), tt.want)
+		}
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/internal/network/idle"
 	"github.com/holdmail/holdmail/appliance/webhook"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/identity"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
 
@@ -122,7 +123,7 @@ func trialProof(key seal.Key, h Hook, token string, body []byte) (string, error)
 	}
 	mac := hmac.New(sha256.New, secret)
 	for _, s := range []string{h.ID, token, string(body)} {
-		writeWithLength(mac, s)
+		identity.WriteWithLength(mac, s)
 	}
 	return hex.EncodeToString(mac.Sum(nil)), nil
 }
@@ -145,7 +146,7 @@ func trialOf(key seal.Key, h Hook, r webhook.Request) string {
 func secretTag(secret, id string, body []byte) string {
 	key := sha256.Sum256([]byte("holdmail/test/v1 " + secret)) // use a derived key, so that the tag is never a valid sender signature
 	mac := hmac.New(sha256.New, key[:])
-	writeWithLength(mac, id)
+	identity.WriteWithLength(mac, id)
 	mac.Write(body)
 	return hex.EncodeToString(mac.Sum(nil)[:16])
 }

@@ -37,14 +37,14 @@ import (
 type Pull struct {
 	home.Flags
 	targetFlags
-	Timeout   timeLimit         `placeholder:"DURATION" env:"HOLDMAIL_PULL_TIMEOUT" help:"How long a program may take for one request, unless its hook has a --timeout. The default is 1h for a script, and 60s for a URL or a hook with --max-age."`
-	TryFor    flagtype.Duration `default:"1h" env:"HOLDMAIL_PULL_TRY_FOR" help:"How long to retry a delivery while its program fails, or answers with a status such as 404 or 500; the default is ${default}. After that the delivery stays in the log for holdmail hook replay. 0 means no retries."`
-	LogMax    flagtype.Size     `placeholder:"SIZE" default:"256mb" env:"HOLDMAIL_PULL_LOG_MAX" help:"Maximum size of the log of deliveries; the default is ${default}. Deliveries that have failed are removed last, and those that wait for a program never."`
-	LogDays   logAge            `placeholder:"DAYS" default:"7" env:"HOLDMAIL_PULL_LOG_DAYS" help:"How long a delivery stays in the log, in days or as a duration; the default is ${default}."`
-	LedgerMax flagtype.Size     `placeholder:"SIZE" default:"32mb" env:"HOLDMAIL_PULL_LEDGER_MAX" help:"Maximum size of the ledger, which remembers the deliveries that a program has had, so that none runs twice. Each takes about 130 bytes; the default is ${default}."`
-	AlertURL  string            `placeholder:"URL" env:"HOLDMAIL_ALERT_URL" help:"URL that gets a POST for each problem that holdmail doctor home finds, such as an ntfy topic. Keep this URL secret."`
-	Once      bool              `help:"Fetch what waits at the relay, pass it to the programs, and exit."`
-	Offline   bool              `hidden:"" help:"Only hand over what waits on this computer."`
+	Timeout   timeLimit     `placeholder:"DURATION" env:"HOLDMAIL_PULL_TIMEOUT" help:"How long a program may take for one request, unless its hook has a --timeout. The default is 1h for a script, and 60s for a URL or a hook with --max-age."`
+	TryFor    retryTime     `placeholder:"DURATION" env:"HOLDMAIL_PULL_TRY_FOR" help:"How long to retry a delivery while its program fails, or answers with a status such as 404 or 500; the default is 3d for a URL, and 1h for a script, a test or a stray request. An outage does not count. After that the delivery stays in the log for holdmail hook replay. 0 means no retries."`
+	LogMax    flagtype.Size `placeholder:"SIZE" default:"256mb" env:"HOLDMAIL_PULL_LOG_MAX" help:"Maximum size of the log of deliveries; the default is ${default}. Deliveries that have failed are removed last, and those that wait for a program never."`
+	LogDays   logAge        `placeholder:"DAYS" env:"HOLDMAIL_PULL_LOG_DAYS" help:"How long a delivery stays in the log, in days or as a duration; the default is 7, and no limit for a failure that you may want to replay."`
+	LedgerMax flagtype.Size `placeholder:"SIZE" default:"32mb" env:"HOLDMAIL_PULL_LEDGER_MAX" help:"Maximum size of the ledger, which remembers the deliveries that a program has had, so that none runs twice. Each takes about 130 bytes; the default is ${default}."`
+	AlertURL  string        `placeholder:"URL" env:"HOLDMAIL_ALERT_URL" help:"URL that gets a POST for each problem that holdmail doctor home finds, such as an ntfy topic. Keep this URL secret."`
+	Once      bool          `help:"Fetch what waits at the relay, pass it to the programs, and exit."`
+	Offline   bool          `hidden:"" help:"Only hand over what waits on this computer."`
 
 	only []uint64 // is as in pull.Pull
 }
@@ -60,17 +60,43 @@ func (l *timeLimit) UnmarshalText(text []byte) error {
 	return errors.New("want a duration above 0, such as 60s")
 }
 
+// retryTime is the value of --try-for.
+type retryTime struct {
+	limit flagtype.Duration
+	given bool
+}
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (r *retryTime) UnmarshalText(text []byte) error {
+	r.given = true
+	return r.limit.UnmarshalText(text)
+}
+
+// limits returns the values of TryFor and TryURLsFor for a pull.Pull.
+func (r retryTime) limits() (all, urls time.Duration) {
+	if r.given {
+		return time.Duration(r.limit), 0
+	}
+	return time.Hour, 3 * 24 * time.Hour
+}
+
 // logAge is the value of --log-days. An m that may mean months counts as months, so that a service with that setting starts.
 type logAge struct {
 	days      flagtype.Days
+	given     bool
 	ambiguous error // why the command line may not have the value
 }
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (a *logAge) UnmarshalText(text []byte) error {
 	age, ambiguous := spelling.UnambiguousAge(string(text))
-	a.ambiguous = ambiguous
+	a.given, a.ambiguous = true, ambiguous
 	return a.days.UnmarshalText([]byte(age))
+}
+
+// limits returns the values of LogAge and KeepOwed for the journal.
+func (a logAge) limits() (age time.Duration, keepOwed bool) {
+	return cmp.Or(time.Duration(a.days), 7*24*time.Hour), !a.given
 }
 
 func (c Pull) Validate() error {
@@ -81,7 +107,7 @@ func (c Pull) Validate() error {
 		return errors.New("--log-max: want at least 1048576 bytes")
 	case c.LogDays.ambiguous != nil && c.Typed(settings.LogDaysVariable):
 		return fmt.Errorf("--log-days: %w", c.LogDays.ambiguous)
-	case c.LogDays.days <= 0 || c.LogDays.days > flagtype.Days(3650*24*time.Hour):
+	case c.LogDays.given && (c.LogDays.days <= 0 || c.LogDays.days > flagtype.Days(3650*24*time.Hour)):
 		return errors.New("--log-days: want a duration above 0 and up to 3650 days")
 	case c.LedgerMax < 64<<10:
 		return errors.New("--ledger-max: want at least 65536 bytes")
@@ -130,7 +156,8 @@ func (c Pull) Run(ctx context.Context) error {
 	}
 	p := pull.New(computer.Relay, computer.Key, nil, j, log)
 	p.Targets = targets.handler
-	p.Once, p.Only, p.TryFor = c.Once, c.only, time.Duration(c.TryFor)
+	p.Once, p.Only = c.Once, c.only
+	p.TryFor, p.TryURLsFor = c.TryFor.limits()
 	if c.Offline {
 		p.Relay = nil
 	} else { // the heap is so small that Go would collect it after every few deliveries
@@ -242,7 +269,8 @@ func (c Pull) openJournal(computer home.Computer) (*journal.Journal, error) {
 	if err := durable.MakeFolder(computer.State); err != nil {
 		return nil, err
 	}
-	limits := journal.Limits{LedgerBytes: int64(c.LedgerMax), LogBytes: int64(c.LogMax), LogAge: time.Duration(c.LogDays.days), MaxAge: time.Duration(c.MaxAge)}
+	limits := journal.Limits{LedgerBytes: int64(c.LedgerMax), LogBytes: int64(c.LogMax), MaxAge: time.Duration(c.MaxAge)}
+	limits.LogAge, limits.KeepOwed = c.LogDays.limits()
 	if c.Offline { // it adds no delivery, and the pull that has filled the journal may have had other flags
 		limits.LedgerBytes, limits.LogBytes, limits.LogAge = math.MaxInt64, math.MaxInt64, math.MaxInt64
 	}

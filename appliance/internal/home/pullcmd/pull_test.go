@@ -236,6 +236,24 @@ func TestASecondPullDoesNotWaitForOneWithoutASocket(t *testing.T) {
 	}
 }
 
+func TestOnlyTheDefaultsTreatURLsAndOwedFailuresApart(t *testing.T) {
+	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+	for flags, want := range map[string]string{
+		"":                          "1h0m0s 72h0m0s 168h0m0s true",
+		"--try-for 1h --log-days 7": "1h0m0s 0s 168h0m0s false",
+		"--try-for 0":               "0s 0s 168h0m0s true",
+		"--try-for 3d":              "72h0m0s 0s 168h0m0s true",
+	} {
+		var c Pull
+		err := cli.Parse(&c, strings.Fields("--relay https://relay.example "+flags)...)
+		all, urls := c.TryFor.limits()
+		age, keepOwed := c.LogDays.limits()
+		if got := fmt.Sprint(all, urls, age, keepOwed); err != nil || got != want {
+			t.Errorf("%q: the limits are %s (%v), want %s", flags, got, err, want)
+		}
+	}
+}
+
 func TestALogAgeThatMayMeanMonthsIsRefusedAsAFlagAndMonthsAsASetting(t *testing.T) {
 	const advice = "write 6min or 180d"
 	for _, source := range []string{"flag", "file", "environment"} {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/times"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
@@ -92,11 +93,15 @@ type Target struct {
 	Answer  string        `json:"answer,omitempty"` // the start of the last response, unless the target accepted the delivery
 	Tries   int           `json:"tries,omitempty"`
 	LastTry time.Time     `json:"lastTry,omitzero"`
-	NextTry time.Time     `json:"nextTry,omitzero"`  // the time is approximate
+	NextTry time.Time     `json:"nextTry,omitzero"`  // when its pause ends; zero before a first try
 	Took    time.Duration `json:"took,omitempty"`    // how long the last try took
-	Failing time.Duration `json:"failing,omitempty"` // the time since the first failed try, without the time in which pull did not run
+	Failing time.Duration `json:"failing,omitempty"` // the time since the first failed try, without outages and the time in which pull did not run
 	Marked  bool          `json:"marked,omitempty"`  // it is handed over as a repeat; with the state Repeat, a replay has preferred another delivery
 	Extra   bool          `json:"extra,omitempty"`   // the hook lacks this target, and the owner chose it for this delivery
+	// RetryAfter is the pause from LastTry that the target has asked for.
+	RetryAfter time.Duration `json:"retryAfter,omitempty"`
+	// Outdated means that the script has accepted a later push to a ref of this one.
+	Outdated bool `json:"outdated,omitempty"`
 	// Known means that the target had this request or an equal one before. It stays known if the
 	// target refuses it this time.
 	Known bool `json:"known,omitempty"`
@@ -162,7 +167,7 @@ func (t Target) killed() Target {
 func (t Target) Again() Target {
 	return Target{
 		To: t.To, State: Waiting, Marked: true, Known: t.hasHadEvent(),
-		Alike: t.Alike, Extra: t.Extra, Superseded: t.Superseded, Started: t.Started, Due: t.Due, Retry: t.Retry,
+		Alike: t.Alike, Extra: t.Extra, Superseded: t.Superseded, Started: t.Started, Due: t.Due, Retry: t.Retry, Outdated: t.Outdated,
 	}
 }
 
@@ -176,6 +181,19 @@ func (t Target) hasHadEvent() bool {
 // checked signature.
 func (e *Entry) IsVisit() bool {
 	return e.Verified == "" && (e.Method == "GET" || e.Method == "HEAD" || e.Method == "OPTIONS")
+}
+
+// IsStray reports whether a delivery that has failed at a target looks like the request of a browser, a link preview
+// or a scanner.
+func (e *Entry) IsStray(t Target) bool {
+	if e.Unverified {
+		return signature.IsMissing(t.Error)
+	}
+	hasWrongPath := t.State == Refused && t.Tries == 0
+	isClientError := t.Status >= 400 && t.Status < 500
+	hasEventInQuery := strings.Contains(e.Path, "?") && !isClientError // some senders put their events there
+	isBrowsed := e.IsVisit() && !hasEventInQuery
+	return hasWrongPath || isBrowsed
 }
 
 // Waits reports whether the delivery waits for a target.
@@ -216,7 +234,7 @@ func (e *Entry) latestDate() time.Time { return times.Later(e.Received, e.Signed
 // sizeInLog returns what an entry with its sealed request takes in the log. It looks the request up only if it must, because
 // that brings the request's pages into memory.
 func (e *Entry) sizeInLog(requests boltfile.Tree, key []byte) int64 {
-	size := recordBytes + e.sealedBytes
+	size := RecordBytes + e.sealedBytes
 	if e.sealedBytes == 0 {
 		size += len(requests.Get(key))
 	}
@@ -244,15 +262,17 @@ func (e *Entry) has(s State) bool {
 //	number of the hook
 const headSize = 1 + 8 + 8 + 4
 
-const (
-	recordBytes  = 600 // the size of a usual record, which the log counts for each delivery
-	maxTextBytes = 300 // limits a path, an error or a response
-)
+// RecordBytes is the size of a usual record, which the log counts for each delivery besides its request.
+const RecordBytes = 600
+
+// maxTextBytes limits a path, an error or a response.
+const maxTextBytes = 300
 
 var errRecord = errors.New("the key is another one, or the record is damaged")
 
 type head struct {
 	waits, failed bool
+	otherKey      bool // it waits for another pairing key, and counts as failed; only Journal.head sets this
 	arrived       time.Time
 	bytes         int64
 	hook          uint32
@@ -271,6 +291,15 @@ func parseHead(record []byte) (h head) {
 	h.arrived = time.UnixMilli(int64(binary.BigEndian.Uint64(record[1:])))
 	h.bytes = int64(binary.BigEndian.Uint64(record[9:]))
 	h.hook = binary.BigEndian.Uint32(record[17:])
+	return h
+}
+
+// head is like parseHead, but takes a delivery that waits for another pairing key for a failure, since it cannot run.
+func (j *Journal) head(key, record []byte) head {
+	h := parseHead(record)
+	if s := (search{journal: j}); h.waits && s.decrypt(key, record) == nil {
+		h.waits, h.failed, h.otherKey = false, true, true
+	}
 	return h
 }
 

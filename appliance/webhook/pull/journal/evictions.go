@@ -4,11 +4,9 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/hooks/evicted"
-	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
@@ -84,17 +82,5 @@ func (e *Entry) hasTarget(to string) bool {
 	return slices.ContainsFunc(e.Targets, func(t Target) bool { return t.To == to })
 }
 
-// isHarmless reports whether a failure is a test's, or one that pull.IsStray names. A test keeps the two in agreement.
-func (e *Entry) isHarmless(t Target) bool {
-	switch {
-	case e.Trial != "":
-		return true
-	case e.Unverified:
-		return signature.IsMissing(t.Error)
-	}
-	hasWrongPath := t.State == Refused && t.Tries == 0
-	isClientError := t.Status >= 400 && t.Status < 500
-	hasEventInQuery := strings.Contains(e.Path, "?") && !isClientError
-	isBrowsed := e.IsVisit() && !hasEventInQuery
-	return hasWrongPath || isBrowsed
-}
+// isHarmless reports whether a failure is that of a test or of a stray request.
+func (e *Entry) isHarmless(t Target) bool { return e.Trial != "" || e.IsStray(t) }

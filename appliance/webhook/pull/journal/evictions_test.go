@@ -7,10 +7,8 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/hooks/evicted"
-	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
-	"github.com/holdmail/holdmail/appliance/webhook"
-	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
+	"github.com/holdmail/holdmail/appliance/webhook/seal"
 )
 
 // tried returns a delivery of an event, or of none for 0, that its targets have had once.
@@ -101,20 +99,52 @@ func TestALossThatCannotBeRecordedStopsNoDelivery(t *testing.T) {
 	}
 }
 
-func TestTheHarmlessFailuresAreTheStrayOnes(t *testing.T) {
-	sender, err := signature.Of("github")
-	check(t, err)
-	_, missing := sender.Check(signature.Arrival{Request: webhook.Request{}}, []string{"secret"})
-	for _, e := range []journal.Entry{
-		{Method: "POST"}, {Method: "GET"}, {Method: "GET", Path: "/?a=1"}, {Method: "GET", Verified: "twilio"}, {Method: "GET", Unverified: true},
-	} {
-		for _, target := range []journal.Target{
-			{State: journal.Refused, Status: 404}, {State: journal.Refused, Status: 400, Tries: 1}, {State: journal.SetAside, Status: 500, Tries: 1},
-			{State: journal.SetAside, Error: missing.Error()},
+func TestOnlyAGivenAgeRemovesAnOwedFailure(t *testing.T) {
+	for keepOwed, want := range map[bool]string{true: "owed", false: ""} {
+		f := newFixture(t)
+		f.limits.KeepOwed = keepOwed
+		f.restart()
+		test, stray := tried("test", 0, journal.SetAside), tried("stray", 0, journal.SetAside)
+		test.Trial, stray.Method = "token", "GET"
+		for _, e := range []*journal.Entry{
+			tried("owed", 0, journal.SetAside), test, stray, tried("made up", 1, journal.Refused), tried("resend", 1, journal.Accepted),
 		} {
-			if got, want := journal.IsHarmless(e, target), pull.IsStray(e, target); got != want {
-				t.Errorf("%+v at %+v is harmless: %v, want %v", e, target, got, want)
-			}
+			check(t, f.Save(start(), e))
 		}
+		for range 2 { // the first turns the failure that is made up for into a repeat
+			check(t, f.Expire(start().AddDate(1, 0, 0)))
+		}
+		if got := ids(t, f.Oldest()); got != want {
+			t.Errorf("KeepOwed = %v: after a year, the log has %q, want %q", keepOwed, got, want)
+		}
+	}
+}
+
+func TestWhatWaitsForAnotherKeyStaysUntilTheLogNeedsItsRoom(t *testing.T) {
+	f := newFixture(t)
+	own := f.key
+	other, err := seal.NewKey(false)
+	check(t, err)
+	use := func(key seal.Key) { f.key = key; f.restart() }
+	large := func(id string, state journal.State) *journal.Entry {
+		e := delivery(id, state)
+		e.Sealed = make([]byte, 400<<10)
+		return &e
+	}
+	check(t, f.Save(start(), large("a", journal.Waiting), large("b", journal.Waiting)))
+	use(other)
+	if u := f.Usage(); u.Waiting != 0 || u.WaitingBytes != 0 || u.Failed != 2 || u.OtherKey != 2 || f.Fits(1, 900<<10) != nil {
+		t.Errorf("the usage is %+v, want two failures of another key, and room", u)
+	}
+	check(t, f.Expire(start().AddDate(1, 0, 0)))
+	check(t, f.Save(start(), large("accepted", journal.Accepted)))
+	use(own)
+	if got := ids(t, f.Waiting()); got != "a b" || f.Usage().Waiting != 2 || f.Usage().Failed != 0 {
+		t.Errorf("with their key, %q wait, and the usage is %+v; want both", got, f.Usage())
+	}
+	use(other)
+	check(t, f.Save(start(), large("new", journal.Waiting)))
+	if u := f.Usage(); u.Waiting != 1 || u.Failed != 1 || u.OtherKey != 1 || u.LogBytes > u.LogMax {
+		t.Errorf("the usage is %+v, want the new delivery in the place of an old one", u)
 	}
 }

@@ -47,9 +47,6 @@ func (j *Journal) CutRecord(number uint64, size int) error {
 // HeadSize is the size of the part of a record that is not encrypted.
 const HeadSize = headSize
 
-// IsHarmless is Entry.isHarmless.
-func IsHarmless(e Entry, t Target) bool { return e.isHarmless(t) }
-
 // WrittenBytes returns the size of the pages that all commits have written.
 func (j *Journal) WrittenBytes() int64 {
 	stats := j.db.Stats()

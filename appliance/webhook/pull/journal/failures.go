@@ -26,7 +26,7 @@ func (j *Journal) failedAndWaiting(log boltfile.Tree) map[string]bool {
 	s, events := search{journal: j}, map[string]bool{}
 	c, left := log.Cursor(), j.log.waiting
 	for key, record := c.Last(); key != nil && left > 0; key, record = c.Prev() {
-		if !parseHead(record).waits {
+		if !j.head(key, record).waits {
 			continue
 		}
 		left--
@@ -58,11 +58,15 @@ func (j *Journal) noteOwed(number uint64, e *Entry) {
 	j.owed[number] = e.isOwed()
 }
 
-// isOwed is Entry.isOwed for a settled delivery in the log. It decodes each record at most once.
+// isOwed is Entry.isOwed for a failure in the log. It decodes each record at most once. One that cannot be read is owed,
+// because its key may return.
 func (j *Journal) isOwed(log boltfile.Tree, key []byte) bool {
 	number := binary.BigEndian.Uint64(key)
 	if _, isKnown := j.owed[number]; !isKnown {
-		e, _ := j.unpack(key, log.Get(key)) // an unreadable one has no targets
+		e, err := j.unpack(key, log.Get(key))
+		if err != nil {
+			return true
+		}
 		j.noteOwed(number, &e)
 	}
 	return j.owed[number]

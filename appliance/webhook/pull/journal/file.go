@@ -159,8 +159,8 @@ func (j *Journal) count() error {
 			}
 			return nil
 		})
-		return errors.Join(err, boltfile.TreeOf(tx, logTree).ForEach(func(_, record []byte) error {
-			j.log.add(parseHead(record))
+		return errors.Join(err, boltfile.TreeOf(tx, logTree).ForEach(func(key, record []byte) error {
+			j.log.add(j.head(key, record))
 			return nil
 		}))
 	})

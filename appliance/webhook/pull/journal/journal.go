@@ -6,6 +6,7 @@
 //
 // The journal's log has the deliveries: requests as the relay sealed them, and what each target
 // answered. Old settled deliveries leave the log to make room, owed failures last, and those that wait never do.
+// A delivery that waits for another pairing key counts as an owed failure that does not expire.
 // Its ledger has only ids and digests, so that no request is handed over twice, whatever the
 // relay does. An entry of the ledger stays a day longer than a delivery may be old, and at least
 // eight days. The journal records when the newest delivery that it has forgotten was received.
@@ -49,6 +50,7 @@ type Limits struct {
 	LedgerBytes int64         // limits the ids and digests, which take about 130 bytes for a delivery
 	LogBytes    int64         // limits the deliveries in the log
 	LogAge      time.Duration // how long the log keeps a settled delivery
+	KeepOwed    bool          // LogAge does not apply to a failure that the owner may want to replay
 	MaxAge      time.Duration // how old a delivery may be when it comes from the relay; 0 means a week
 }
 
@@ -81,6 +83,7 @@ type usage struct {
 	waitingBytes int64 // the size of the deliveries that wait
 	waiting      int64 // how many deliveries wait
 	failed       int64 // deliveries that a target refused, or that were set aside
+	otherKey     int64 // how many of these wait for another pairing key
 	shares       shares
 }
 
@@ -91,13 +94,14 @@ type Usage struct {
 	Waiting                int64 // how many deliveries wait
 	WaitingBytes           int64 // their part of LogBytes
 	Failed                 int64 // deliveries that a target refused, or that were set aside
+	OtherKey               int64 // deliveries that wait for another pairing key; they are part of Failed, and not of Waiting
 }
 
 // Usage returns how full the journal is.
 func (j *Journal) Usage() Usage {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return Usage{j.ledger.bytes, j.limits.LedgerBytes, j.log.bytes, j.limits.LogBytes, j.log.waiting, j.log.waitingBytes, j.log.failed}
+	return Usage{j.ledger.bytes, j.limits.LedgerBytes, j.log.bytes, j.limits.LogBytes, j.log.waiting, j.log.waitingBytes, j.log.failed, j.log.otherKey}
 }
 
 // FitsShare returns ErrShareFull if a hook has filled its share of the ledger. A hook may use no more space than remains
@@ -120,7 +124,7 @@ func (j *Journal) Fits(deliveries int, bytes int64) error {
 	switch {
 	case j.ledger.bytes+int64(deliveries)*maxLedgerEntryBytes > j.limits.LedgerBytes:
 		return ErrLedgerFull
-	case j.log.waiting > 0 && j.log.waitingBytes+bytes+int64(deliveries)*recordBytes > j.limits.LogBytes:
+	case j.log.waiting > 0 && j.log.waitingBytes+bytes+int64(deliveries)*RecordBytes > j.limits.LogBytes:
 		return ErrLogFull
 	}
 	return j.reserve(bytes + int64(deliveries)*deliveryReserveBytes)

@@ -105,7 +105,7 @@ func (j *Journal) addRecent(saved []result) error {
 		for _, r := range saved {
 			key := numberKey(r.Number)
 			if old := boltfile.TreeOf(tx, logTree).Get(key); r.replaces(old) {
-				j.addResult(r, parseHead(old))
+				j.addResult(r, j.head(key, old))
 			}
 		}
 		return nil
@@ -114,15 +114,15 @@ func (j *Journal) addRecent(saved []result) error {
 
 // addResult adds a result to j.recent, and counts it in the place of the record in the log, or of an earlier result for that.
 func (j *Journal) addResult(r result, inLog head) {
-	before := inLog
+	key, before := numberKey(r.Number), inLog
 	if earlier, ok := j.recent.results[r.Number]; ok && bytes.Equal(earlier.Replaces, r.Replaces) {
-		before = parseHead(earlier.Record)
+		before = j.head(key, earlier.Record)
 	}
 	if j.recent.results == nil {
 		j.recent.results = results{}
 	}
 	j.log.subtract(before)
-	j.log.add(parseHead(r.Record))
+	j.log.add(j.head(key, r.Record))
 	j.recent.results[r.Number] = r
 }
 

@@ -135,6 +135,9 @@ func (u *usage) change(h head, sign int64) {
 	if h.failed {
 		u.failed += sign
 	}
+	if h.otherKey {
+		u.otherKey += sign
+	}
 }
 
 // roomParts says how much of a full log Save empties at once: 1/roomParts of it. It then has
@@ -142,7 +145,7 @@ func (u *usage) change(h head, sign int64) {
 const roomParts = 64
 
 // Expire removes the entries of the ledger that are a day older than MaxAge and at least eight days old,
-// and the settled deliveries that have been in the log for too long. now must not come from a clock that
+// and the settled deliveries that have been in the log for too long, as Limits says. now must not come from a clock that
 // may have jumped ahead.
 func (j *Journal) Expire(now time.Time) error {
 	j.mu.Lock()
@@ -154,8 +157,11 @@ func (j *Journal) Expire(now time.Time) error {
 	err := j.view(func(tx *bbolt.Tx) error {
 		log := boltfile.TreeOf(tx, logTree)
 		isNeeded := j.needed(log)
-		for key, h := range settled(log) {
-			if now.Sub(h.arrived) >= j.limits.LogAge && !isNeeded(key) {
+		for key, h := range j.settled(log) {
+			if now.Sub(h.arrived) < j.limits.LogAge || h.otherKey {
+				continue
+			}
+			if isKept := j.limits.KeepOwed && h.failed && j.isOwed(log, key); !isKept && !isNeeded(key) {
 				old = append(old, bytes.Clone(key))
 			}
 		}
@@ -193,11 +199,11 @@ func expired(ledger boltfile.Tree, now time.Time, longer time.Duration) (keys []
 }
 
 // settled yields the keys and heads of the deliveries that do not wait, oldest first.
-func settled(log boltfile.Tree) iter.Seq2[[]byte, head] {
+func (j *Journal) settled(log boltfile.Tree) iter.Seq2[[]byte, head] {
 	return func(yield func([]byte, head) bool) {
 		c := log.Cursor()
 		for key, record := c.First(); key != nil; key, record = c.Next() {
-			if h := parseHead(record); !h.waits && !yield(key, h) {
+			if h := j.head(key, record); !h.waits && !yield(key, h) {
 				return
 			}
 		}
@@ -233,7 +239,7 @@ func (j *Journal) removeOldest(t trees, now time.Time, max, part int64, stays fu
 	}
 	total, taken := j.log.bytes, maps.Clone(j.log.shares.bytes)
 	var oldest [][]byte
-	for key, h := range settled(t.log) {
+	for key, h := range j.settled(t.log) {
 		if total <= max {
 			break
 		}
@@ -254,7 +260,7 @@ func (j *Journal) removeOldest(t trees, now time.Time, max, part int64, stays fu
 func (j *Journal) remove(t trees, keys [][]byte) error {
 	for _, key := range keys {
 		delete(j.owed, binary.BigEndian.Uint64(key))
-		j.log.subtract(parseHead(t.log.Get(key)))
+		j.log.subtract(j.head(key, t.log.Get(key)))
 		if err := t.log.Delete(key); err != nil {
 			return err
 		}

@@ -104,13 +104,19 @@ func (h *HTTP) send(ctx context.Context, d pull.Delivery, to *url.URL) (webhook.
 	}
 	timeout := h.timeoutOf(d.Hook)
 	var reused atomic.Bool // the request is on a reused connection, and has no response yet
+	var conn atomic.Pointer[net.Conn]
+	trace := &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) { conn.Store(&c.Conn) }}
 	client := h.bursts.client(timeout)
 	// net/http may silently resend a request without a body. A repeat may be what stops the program, so its try must count.
 	if client == nil || len(d.Request.Body) == 0 || d.Repeat || mayPassForRequest(d.Request.Body) {
 		client = h.loneClient(timeout)
 	} else {
-		req = shared(req, &reused)
+		trace.GotConn = func(c httptrace.GotConnInfo) { reused.Store(c.Reused); conn.Store(&c.Conn) }
+		trace.GotFirstResponseByte = func() { acknowledgeNow(*conn.Load()) }
+		req.Header.Del("Connection")
+		req.GetBody = nil // with it, net/http would silently resend a GET, or a request with an Idempotency-Key
 	}
+	req = req.WithContext(httptrace.WithClientTrace(ctx, trace))
 	answer, err := h.call(client, req, d.Hook, "answer", func(res *http.Response) (webhook.Response, error) {
 		if reused.Load() && isMisread(res) {
 			return webhook.Response{}, errMisread
@@ -119,6 +125,9 @@ func (h *HTTP) send(ctx context.Context, d pull.Delivery, to *url.URL) (webhook.
 		h.bursts.begin(timeout, res)
 		return readAnswer(res)
 	})
+	if err != nil && conn.Load() != nil && d.MayHaveRun != nil {
+		d.MayHaveRun()
+	}
 	if err == nil || !reused.Load() || ctx.Err() != nil {
 		return answer, err
 	}
@@ -144,18 +153,6 @@ func isMisread(res *http.Response) bool {
 	return false
 }
 
-// shared returns a request for a connection that stays open. It notes whether that connection is reused.
-func shared(req *http.Request, reused *atomic.Bool) *http.Request {
-	var conn atomic.Pointer[net.Conn]
-	req = req.WithContext(httptrace.WithClientTrace(req.Context(), &httptrace.ClientTrace{
-		GotConn:              func(c httptrace.GotConnInfo) { reused.Store(c.Reused); conn.Store(&c.Conn) },
-		GotFirstResponseByte: func() { acknowledgeNow(*conn.Load()) },
-	}))
-	req.Header.Del("Connection")
-	req.GetBody = nil // with it, net/http would silently resend a GET, or a request with an Idempotency-Key
-	return req
-}
-
 // findCause follows up a request that got no response on a reused connection, or was misread there. The program may have closed
 // that connection, stopped, or failed at the request, and only a new connection tells which. Unless the time is over, the request
 // goes there as a repeat.
@@ -163,24 +160,12 @@ func (h *HTTP) findCause(ctx context.Context, d pull.Delivery, to *url.URL, err 
 	if _, isLate := errors.AsType[late](err); isLate {
 		conn, errDial := dialerFor(h.timeoutOf(d.Hook)).DialContext(ctx, "tcp", address(to))
 		if errDial != nil {
-			return webhook.Response{}, mayHaveRun{sendError(errDial)}
+			return webhook.Response{}, sendError(errDial)
 		}
 		conn.Close()
 		return webhook.Response{}, err
 	}
 	h.bursts.noteBroken()
 	d.Repeat = true
-	answer, err := h.send(ctx, d, to)
-	if err != nil {
-		return answer, mayHaveRun{err}
-	}
-	return answer, nil
+	return h.send(ctx, d, to)
 }
-
-// mayHaveRun is the error of a try whose request may have reached the program on an earlier connection.
-type mayHaveRun struct{ error }
-
-func (m mayHaveRun) Unwrap() error { return m.error }
-
-// MayHaveRun makes pull mark the later tries as repeats.
-func (mayHaveRun) MayHaveRun() {}

@@ -135,27 +135,65 @@ func TestWhatBecomesOfATryWithoutAResponseOnAReusedConnection(t *testing.T) {
 		return func(s *burstServer, r *http.Request) { s.Listener.Close(); then(s, r) }
 	}
 	for _, tt := range []struct {
-		name                string
-		program             func(*burstServer, *http.Request)
-		timeout             time.Duration
-		unreachable, marked bool
-		want                string
+		name        string
+		program     func(*burstServer, *http.Request)
+		timeout     time.Duration
+		unreachable bool
+		want        string
 	}{
-		{"the program has stopped", stop(hangUp), time.Minute, true, true, "reused"},
-		{"its computer has gone silent", stop(hang), 4 * time.Second, true, true, "reused"},
-		{"it fails at this request", hangUp, time.Minute, false, true, "reused new+repeat"},
-		{"it takes too long", hang, 4 * time.Second, false, false, "reused"},
+		{"the program has stopped", stop(hangUp), time.Minute, true, "reused"},
+		{"its computer has gone silent", stop(hang), 4 * time.Second, true, "reused"},
+		{"it fails at this request", hangUp, time.Minute, false, "reused new+repeat"},
+		{"it takes too long", hang, 4 * time.Second, false, "reused"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			s, h := startBurst(t, tt.timeout, tt.program)
-			_, err := h.Deliver(t.Context(), event("POST", "x"))
-			_, marked := errors.AsType[mayHaveRun](err)
-			if err == nil || errors.Is(err, pull.ErrUnreachable) != tt.unreachable || marked != tt.marked {
-				t.Errorf("got %v, marked: %v; want an error, unreachable: %v, marked: %v", err, marked, tt.unreachable, tt.marked)
+			d, marked := event("POST", "x"), false
+			d.MayHaveRun = func() { marked = true }
+			_, err := h.Deliver(t.Context(), d)
+			if err == nil || errors.Is(err, pull.ErrUnreachable) != tt.unreachable || !marked {
+				t.Errorf("got %v, marked: %v; want an error, unreachable: %v, and the mark", err, marked, tt.unreachable)
 			}
 			s.want(t, tt.want)
 		})
+	}
+}
+
+func TestOnlyARequestWithAConnectionAndNoWholeResponseMayHaveRun(t *testing.T) {
+	hangUp := func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
+	for _, tt := range []struct {
+		name          string
+		program       http.HandlerFunc
+		ready         pull.Ready
+		isClosed, tls bool
+		want          bool
+	}{
+		{name: "it hangs up", program: hangUp, want: true},
+		{name: "its response breaks off", program: func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Length", "9") }, want: true},
+		{name: "it answers 500", program: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(500) }},
+		{name: "it refuses the connection", isClosed: true},
+		{name: "it does not speak HTTPS", tls: true},
+		{name: "it hangs up on the GET of ready=", program: hangUp, ready: pull.Ready{Status: 405}},
+	} {
+		s := httptest.NewServer(tt.program)
+		if tt.isClosed {
+			s.Close()
+		}
+		url := s.URL
+		if tt.tls {
+			url = strings.Replace(url, "http", "https", 1)
+		}
+		h, err := NewHTTP(url, time.Minute)
+		if err != nil {
+			t.Fatal(err)
+		}
+		d, got := event("POST", "x"), false
+		d.Hook.Ready, d.MayHaveRun = tt.ready, func() { got = true }
+		if _, err := h.Deliver(t.Context(), d); got != tt.want {
+			t.Errorf("%s: it may have run: %v (%v), want %v", tt.name, got, err, tt.want)
+		}
+		s.Close()
 	}
 }
 

@@ -56,6 +56,7 @@ func (h *HTTP) String() string { return h.target.String() }
 // that the target's query sets. If the hook says how a program shows that it is ready, Deliver asks for that first.
 //
 // The requests of a burst share connections. If such a connection breaks, Deliver sends the request again, marked as a repeat.
+// It calls d.MayHaveRun if a request has had a connection, and no whole response.
 func (h *HTTP) Deliver(ctx context.Context, d pull.Delivery) (webhook.Response, error) {
 	req, err := h.Request(ctx, d)
 	if err != nil {
