@@ -191,8 +191,8 @@ var quotedValue = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(strings.Join([]string{
 		opens(`"`) + `((?:[^"\n]|"")*)"`,
 		opens(`[“”„]`) + `(.*?)[“”]\B`,
-		opens(`[‘’‚]`) + `(.*?)[‘’]\B`,                 // an apostrophe in a word ends nothing
-		opens(`[`+curlyQuotes+`]`) + `([^\s"']*)["']?`, // without its partner, it quotes one word
+		opens(`[‘’‚]`) + `(.*?)[‘’]\B`,                                     // an apostrophe in a word ends nothing
+		opens(`[`+curlyQuotes+`]`) + `((?:[^\s"']*[^\s"'“”‘’])?)["'“”‘’]?`, // without its partner, it quotes one word
 	}, "|"))
 })
 

@@ -46,6 +46,8 @@ func TestCurlyQuotesCountAsQuotes(t *testing.T) {
 		`if=‘name=Ann’s dog’ if=‚b=2‘`:      {"name=Ann’s dog", "b=2"},
 		`if=“name=James’ "dog"”`:            {`name=James’ "dog"`},
 		`if=“a=1"`:                          {"a=1"},
+		`if=“a=1’`:                          {"a=1"},
+		`if=‘a=1” if=b=2`:                   {"a=1", "b=2"},
 		`if=“a=1`:                           {"a=1"},
 		`if=title=“Hi” if="title=a if=“b”"`: {"title=“Hi”", "title=a if=“b”"},
 		`if="“a”=1"`:                        {"“a”=1"},

@@ -20,6 +20,7 @@ package pull
 import (
 	"cmp"
 	"context"
+	"hash/crc32"
 	"log/slog"
 	"math/rand/v2"
 	"runtime"
@@ -48,6 +49,8 @@ type Pull struct {
 	// for a delivery, or "" for hooks that do not name one. New sets a function that always returns
 	// the same handler.
 	Targets func(to string) (Handler, error)
+	// DefaultTarget is what the target "" stands for, if that is known. A pause that began under another one is over.
+	DefaultTarget string
 	// Once ends Run when the queue at the relay is empty and each delivery here was tried, or waits behind one that has
 	// failed because its hook has the order "strict", or waits for the end of a Retry-After.
 	Once bool
@@ -167,6 +170,7 @@ func (p *Pull) connect() (err error) {
 	config := plan.Config{
 		Once: p.Once, Serial: p.Serial, Only: p.Only, TryFor: p.TryFor, TryURLsFor: p.TryURLsFor, Retry: p.pauses.retry,
 		Probe: p.pauses.probe, SenderWait: MaxDeadline, Random: rand.Int64N, History: p.Journal, Inspector: requests,
+		Default: crc32.ChecksumIEEE([]byte(p.DefaultTarget)),
 	}
 	if p.Relay != nil {
 		config.Gathering = p.pauses.gathering

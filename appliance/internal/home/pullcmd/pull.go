@@ -155,7 +155,7 @@ func (c Pull) Run(ctx context.Context) error {
 		hookfile.Warn(computer.Hooks, hooks)
 	}
 	p := pull.New(computer.Relay, computer.Key, nil, j, log)
-	p.Targets = targets.handler
+	p.Targets, p.DefaultTarget = targets.handler, targets.usual
 	p.Once, p.Only = c.Once, c.only
 	p.TryFor, p.TryURLsFor = c.TryFor.limits()
 	if c.Offline {

@@ -100,6 +100,8 @@ type Target struct {
 	Extra   bool          `json:"extra,omitempty"`   // the hook lacks this target, and the owner chose it for this delivery
 	// RetryAfter is the pause from LastTry that the target has asked for.
 	RetryAfter time.Duration `json:"retryAfter,omitempty"`
+	// Default is a checksum of what the default target was when this pause began, or 0.
+	Default uint32 `json:"default,omitempty"`
 	// Outdated means that the script has accepted a later push to a ref of this one.
 	Outdated bool `json:"outdated,omitempty"`
 	// Known means that the target had this request or an equal one before. It stays known if the

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -88,7 +89,7 @@ func (requests) Verify(journal.Entry) (identity.Identity, error) {
 }
 
 func (requests) Kind(to string) Kind {
-	if to[0] == '/' {
+	if strings.HasPrefix(to, "/") {
 		return Script
 	}
 	return URL

@@ -111,7 +111,7 @@ func (m *model) begin(try Try) Result {
 	case s.rules.Order == "" && e.last != nil && slices.ContainsFunc(s.waiting, func(o *event) bool { return o.last == nil }):
 		m.failf(e, "its retry goes before a first try")
 	}
-	if e.last != nil && s.failing() >= manyFailures && s.refused == 0 && s.retries > 0 {
+	if e.last != nil && !e.isTest && s.failing() >= manyFailures && s.refused == 0 && s.retries > 0 {
 		m.seen["a retry while all fail"]++
 		isLast := e.most+now-e.last.ends >= m.limit(e)
 		if pause := min(time.Second<<min(s.retries-1, 20), 5*time.Minute) / 2; !isLast && now-s.lastFail < pause {
@@ -191,10 +191,10 @@ func (m *model) fail(e *event, r *run) {
 	}
 	if s.failing() < manyFailures {
 		s.retries = 0
-	} else if e.last != nil && e.most < m.limit(e) {
+	} else if e.last != nil && !e.isTest && e.most < m.limit(e) {
 		s.retries, s.lastFail = s.retries+1, now
 	}
-	e.last, e.isFailing, e.isDisturbed, e.asked = r, true, false, now+min(r.RetryAfter, time.Hour)
+	e.last, e.isFailing, e.isDisturbed, e.asked = r, !e.isTest, false, now+min(r.RetryAfter, time.Hour)
 }
 
 // check compares the disk with the model, and looks for deliveries that should be running.
@@ -309,7 +309,7 @@ func (m *model) reboot() {
 	for _, s := range m.sites {
 		s.started, s.refused, s.retries = m.clock.Awake, 0, 0
 		for _, e := range s.waiting {
-			e.isDisturbed, e.isFailing = true, e.last != nil
+			e.isDisturbed, e.isFailing = true, e.last != nil && !e.isTest
 			if jump != 0 {
 				e.asked = 0
 			}

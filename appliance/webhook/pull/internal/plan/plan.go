@@ -37,6 +37,7 @@ type Config struct {
 	Once, Serial       bool
 	Only               []uint64
 	TryFor, TryURLsFor time.Duration
+	Default            uint32 // as in journal.Target
 
 	Retry      retry.Backoff       // between the tries of a delivery; Max grows with the time for which it is retried
 	Probe      retry.Backoff       // between calls to a target that cannot be reached

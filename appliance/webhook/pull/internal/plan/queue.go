@@ -91,6 +91,11 @@ func compareJobs(a, b *job) int {
 	return compareArrival(a.d, b.d)
 }
 
+// compareTurns orders the retries of a target that fails for all. One that has failed less often is more likely to pass.
+func compareTurns(a, b *job) int {
+	return cmp.Or(a.target().Tries-b.target().Tries, cmp.Compare(a.ends, b.ends))
+}
+
 // next returns the index of the job that a queue can start now. If there is none, it returns -1, and when there is one if
 // only time passes.
 func (p *Plan) next(q *queue) (index int, wake time.Duration) {
@@ -115,9 +120,9 @@ func (p *Plan) next(q *queue) (index int, wake time.Duration) {
 				return index, wake // the pauses of the rest end later
 			}
 		case p.yieldsToFix(j, q.ready[i+1:]):
-		case !isStrict || !j.isRetry() || !p.failsForAll(q):
+		case !p.needsTurn(j):
 			return i, wake
-		case index < 0 || j.ends < q.ready[index].ends: // the paths take turns
+		case index < 0 || compareTurns(j, q.ready[index]) < 0:
 			index = i
 		}
 		if isStrict && !d.filtered.Challenge {

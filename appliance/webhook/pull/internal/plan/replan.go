@@ -81,7 +81,7 @@ func (p *Plan) reorder(q *queue) {
 	}
 	p.setProblem(q, "")
 	for _, j := range q.busy {
-		if t := j.d.at(q.to); t != nil && !t.Extra {
+		if t := j.d.at(q.to); t != nil && !t.Extra && t.State != journal.Dropped {
 			p.leaving = append(p.leaving, j)
 		}
 	}

@@ -38,13 +38,17 @@ func (j *job) isRetry() bool { return j.ends != 0 }
 // failsForAll reports whether a queue makes only one retry in each pause. With Once, the runs are the pauses.
 func (p *Plan) failsForAll(q *queue) bool { return len(q.failed) >= manyFailures && !p.Once }
 
+// needsTurn reports whether a job waits for the pause of its whole queue. Tests and stray requests say nothing of their
+// target, so they neither cause that pause nor use its turns.
+func (p *Plan) needsTurn(j *job) bool { return j.isRetry() && p.failsForAll(j.q) && j.isEvent() }
+
 // readyAt returns when the pauses let a job start.
 func (p *Plan) readyAt(j *job) time.Duration {
-	if !j.isRetry() || !p.failsForAll(j.q) {
+	if !p.needsTurn(j) {
 		return j.ends
 	}
 	turn := j.q.retryAt
-	if slices.ContainsFunc(j.q.busy, (*job).isRetry) {
+	if slices.ContainsFunc(j.q.busy, p.needsTurn) {
 		turn = Never
 	}
 	return max(j.ends, min(turn, j.passes))
@@ -52,10 +56,14 @@ func (p *Plan) readyAt(j *job) time.Duration {
 
 func (p *Plan) isReady(j *job) bool { return p.readyAt(j) <= p.now.Awake }
 
-// isPatient reports whether a delivery is a real event for a URL, and not for a script, a test or a stray request.
-func (p *Plan) isPatient(j *job) bool {
-	return p.Inspector.Kind(j.q.to) != Script && j.d.entry.Trial == "" && !j.d.entry.IsStray(*j.target())
+// isEvent reports whether a delivery is neither a test nor a stray request.
+func (j *job) isEvent() bool {
+	t := j.target()
+	return t != nil && j.d.entry.Trial == "" && !j.d.entry.IsStray(*t)
 }
+
+// isPatient reports whether a delivery is a real event for a URL.
+func (p *Plan) isPatient(j *job) bool { return p.Inspector.Kind(j.q.to) != Script && j.isEvent() }
 
 // tryFor returns for how long a job is retried.
 func (p *Plan) tryFor(j *job) time.Duration {
@@ -107,7 +115,7 @@ func (p *Plan) postpone(j *job, statusBefore int, asked time.Duration) {
 		q.pauses = 0
 	}
 	p.noteFailure(j)
-	if p.failsForAll(q) && (q.pauses == 0 || j.isRetry()) {
+	if isFirst := p.failsForAll(q) && q.pauses == 0; isFirst || p.needsTurn(j) {
 		q.pauses++
 		q.retryAt = now + p.backoff(j, q.pauses)
 	}
@@ -133,6 +141,9 @@ func (p *Plan) setPause(j *job, ends time.Duration) {
 	j.ends = min(ends, p.tooOldAt(j))
 	j.stored = p.now.Wall.Add(j.ends - p.now.Awake)
 	j.target().NextTry = j.stored
+	if j.q.to == "" {
+		j.target().Default = p.Default
+	}
 	p.save(j.d)
 }
 
@@ -149,6 +160,9 @@ func (p *Plan) tooOldAt(j *job) time.Duration {
 // only Retry-After holds from one run to the next.
 func (p *Plan) readPause(j *job) {
 	t, now := j.target(), p.now.Awake
+	if t.Default != p.Default && t.Default != 0 && p.Default != 0 {
+		t.NextTry, t.RetryAfter, t.Failing, t.Default = time.Time{}, 0, 0, 0
+	}
 	switch {
 	case t.NextTry.IsZero():
 		j.pause = pause{}
@@ -180,6 +194,9 @@ func (p *Plan) left(t *journal.Target, end time.Time) time.Duration {
 }
 
 func (p *Plan) noteFailure(j *job) {
+	if !j.isEvent() {
+		return
+	}
 	if j.q.failed == nil {
 		j.q.failed = map[*job]bool{}
 		p.failing = append(p.failing, j.q)

@@ -133,6 +133,53 @@ func TestATargetThatFailsForAllGetsOneRetryInEachPause(t *testing.T) {
 	}
 }
 
+func TestOldFailuresDoNotHoldUpTheRetryOfANewOne(t *testing.T) {
+	for method, within := range map[string]time.Duration{"GET": 3 * time.Second, "POST": time.Hour + time.Minute} {
+		w := newWorld(t, 1, nil)
+		w.program = answering(500)
+		for range 4 * manyFailures {
+			w.add("shop", func(a *Arrival) { a.Entry.Method = method })
+		}
+		w.pass(map[string]time.Duration{"GET": 30 * time.Minute, "POST": day}[method])
+		id := w.add("shop")
+		w.pass(within)
+		if got := len(w.tries(id)); got < 2 {
+			t.Errorf("behind failures of %s, an event has %d tries after %v, want a retry", method, got, within)
+		}
+	}
+}
+
+func TestOnlyAnotherDefaultTargetEndsItsPause(t *testing.T) {
+	for next, want := range map[uint32]int{0: 1, 1: 1, 2: 2} {
+		w := newWorld(t, 1, func(c *Config) { c.Default = 1 })
+		w.setHook("shop", Rules{Targets: []string{""}})
+		w.program = func(Try) Result {
+			return Result{Outcome: Failed, Status: 503, Took: time.Second, RetryAfter: time.Hour}
+		}
+		id := w.add("shop")
+		w.pass(time.Minute)
+		w.config.Default = next
+		w.restart(false, 0)
+		w.pass(time.Minute)
+		if got := len(w.tries(id)); got != want {
+			t.Errorf("with the default %d after 1: %d tries, want %d", next, got, want)
+		}
+	}
+}
+
+func TestANewTargetDoesNotWaitForADroppedDelivery(t *testing.T) {
+	w := newWorld(t, 1, nil)
+	w.program = func(Try) Result { return Result{Outcome: Failed, Took: time.Hour} }
+	w.add("shop")
+	w.pass(time.Second)
+	w.program = answering(200)
+	w.Change(w.clock, []uint64{1}, func(e *journal.Entry) { e.Targets[0].State = journal.Dropped })
+	w.setHook("shop", Rules{Targets: []string{"b"}})
+	id := w.add("shop")
+	w.pass(time.Minute)
+	w.expect(id, journal.Accepted)
+}
+
 func TestAnAcceptanceEndsPausesButNotRetryAfter(t *testing.T) {
 	w := newWorld(t, 1, nil)
 	w.program = answering(500)
