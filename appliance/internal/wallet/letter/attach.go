@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"syscall"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
@@ -126,7 +125,7 @@ func (o *Opener) saveEach(l *Letter, e inbox.Entry, attachments []didcrypt.Attac
 func checkRoom(folder string, bytes int64, isOfStranger bool) error {
 	switch room := inbox.RoomAt(folder); {
 	case bytes > room.Free:
-		return syscall.ENOSPC
+		return errors.New("there is no space left on the disk")
 	case isOfStranger && bytes+inbox.FileOverhead > room.Spare:
 		return errors.New("the last of the disk's room is kept for contacts")
 	}
