@@ -207,7 +207,9 @@ func (w *world) commit() {
 	entries, sync := w.Unsaved()
 	for _, e := range entries {
 		for _, r := range w.running {
-			isThere := func(t journal.Target) bool { return t.To == r.Target.To && t.State == journal.Waiting }
+			isThere := func(t journal.Target) bool {
+				return t.To == r.Target.To && (t.State == journal.Waiting || t.State == journal.Dropped)
+			}
 			if r.Entry.ID == e.ID && !slices.ContainsFunc(e.Targets, isThere) {
 				w.t.Fatalf("delivery %s runs at %s, and is saved with %+v", e.ID, r.Target.To, e.Targets)
 			}
