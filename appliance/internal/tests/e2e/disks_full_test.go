@@ -54,7 +54,7 @@ func writingCommands() map[string]writingCommand {
 		"send": {prepare: withIdentity, run: `h send $FRIEND hello`, show: `friend read >>$OUT/read; grep -c hello $OUT/read`, want: `^1\n$`},
 		"outbox --cancel": {prepare: withIdentity + `h send --retry 0 --relay http://$CLOSED $FRIEND hello || true`, run: `h outbox --cancel all`,
 			show: `h outbox | grep -c waiting`, want: `^0\n$`},
-		"read": {prepare: withLetters, run: `h read >>$OUT/read`, show: `grep -o 'letter.' $OUT/read | xargs`,
+		"read": {prepare: withLetters + `h contact add ann $FRIEND`, run: `h read >>$OUT/read`, show: `grep -o 'letter.' $OUT/read | xargs`,
 			want: `^letter1 letter2 letter3 letter4 letter5\n$`, inSteps: true},
 		"read --attachments": {prepare: withIdentity + `seq 9000 >$OUT/photo; friend send $(cat $OUT/did) look --attach $OUT/photo; h read`,
 			run: `h read --last 1 --attachments files`, show: `cat files/* 2>/dev/null | wc -l`, want: `^9000\n$`},
