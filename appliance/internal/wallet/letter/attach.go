@@ -125,9 +125,9 @@ func (o *Opener) saveEach(l *Letter, e inbox.Entry, attachments []didcrypt.Attac
 func checkRoom(folder string, bytes int64, isOfStranger bool) error {
 	switch room := inbox.RoomAt(folder); {
 	case bytes > room.Free:
-		return errors.New("there is no space left on the disk")
+		return errors.New("the disk is full")
 	case isOfStranger && bytes+inbox.FileOverhead > room.Spare:
-		return errors.New("the last of the disk's room is kept for contacts")
+		return errors.New("the disk is full, except for the room that is kept for contacts")
 	}
 	return nil
 }
