@@ -68,7 +68,10 @@ func (in *intake) checkTime(s *fetch.Delivery, d date) (r refusal, refused bool)
 	}
 	// Trust the waiting time that the relay reports only if the ledger goes back far enough to detect a replay.
 	waited, known := s.Waited()
-	isYoung := age <= maxAge || known && waited <= maxAge && d.After(in.journal.Since())
+	isYoung := age <= maxAge
+	if !isYoung && known {
+		isYoung = waited <= maxAge && d.After(in.journal.Since())
+	}
 	switch {
 	case !isYoung && in.isYoungAtRelay(d.Time, maxAge):
 		return refusal{reason: wrongClock, off: age - maxAge}, true

@@ -35,7 +35,7 @@ type LeftPart struct {
 	Received time.Time `json:"received"` // by the relay's clock
 	Fetched  time.Time `json:"fetched"`
 
-	// These are set if it is no part, but a stranger's message for which the disk had no room.
+	// These are set for a stranger's message that waits for room on the disk.
 	IsDeclined bool   `json:"declined,omitempty"`
 	Sender     string `json:"sender,omitempty"` // from SenderKey; it may be only claimed
 	IsProved   bool   `json:"proved,omitempty"`

@@ -87,7 +87,7 @@ func (a *attacher) list(path string, stat fs.FileInfo) ([]folder.Entry, error) {
 	}
 	entries, err := lister.List(path)
 	suitsTar := slices.ContainsFunc([]error{folder.ErrTooMany, folder.ErrTooDeep, folder.ErrLink, folder.ErrPrivate}, func(e error) bool { return errors.Is(err, e) })
-	// An archive tells names, times and positions, and nobody knows where it would find a hard link to a key.
+	// An archive tells names, times and positions, and may meet a hard link to a key anywhere.
 	if !suitsTar || a.Anonymous || slices.ContainsFunc(lister.Private, hasHardLink) {
 		return entries, withEntry(err)
 	}

@@ -201,8 +201,6 @@ func (f *file) pieces(ctx context.Context) iter.Seq2[[]byte, error] {
 	}
 }
 
-var errChanged = folder.ErrChanged
-
 func (f *file) readPieces(ctx context.Context, yield func([]byte) bool) (err error) {
 	r := io.NopCloser(bytes.NewReader(f.content))
 	if f.open != nil {
@@ -220,7 +218,7 @@ func (f *file) readPieces(ctx context.Context, yield func([]byte) bool) (err err
 	for left := f.size; left > 0; left -= partBytes {
 		piece := buffer[:min(left, partBytes)]
 		if _, err := io.ReadFull(r, piece); err == io.EOF || err == io.ErrUnexpectedEOF {
-			return errChanged
+			return folder.ErrChanged
 		} else if err := cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
@@ -236,8 +234,9 @@ func (f *file) readPieces(ctx context.Context, yield func([]byte) bool) (err err
 	}
 	more, err := io.Copy(io.Discard, io.LimitReader(r, 1))
 	isRewritten := !isFirst && !bytes.Equal(f.checksum, check.Sum(nil))
-	if isLonger := isFirst && more > 0; isLonger || isRewritten {
-		return errChanged
+	isLonger := isFirst && more > 0
+	if isLonger || isRewritten {
+		return folder.ErrChanged
 	}
 	if f.checksum = check.Sum(nil); f.sum == nil {
 		f.sum = hash.Sum(nil)

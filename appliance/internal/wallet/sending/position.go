@@ -53,7 +53,7 @@ func tellOfPositions(notify notice.Func, name string, report geotag.Report) {
 	}
 }
 
-// sizedReader is an open file, whose reading ends at its Size.
+// sizedReader is an open file that ends at its Size.
 type sizedReader interface {
 	io.ReaderAt
 	Size() int64
@@ -99,7 +99,7 @@ func (f *file) openWithoutPositions() (_ io.ReadCloser, report geotag.Report, er
 		report, err = f.scan(at)
 	}
 	if err == io.EOF {
-		err = errChanged
+		err = folder.ErrChanged
 	}
 	if err != nil {
 		r.Close()

@@ -48,7 +48,8 @@ type polls struct {
 // Poll starts the next registration or poll, unless one is under way. It reports whether it has called the Sink.
 func (f *Fetcher) Poll(ctx context.Context) bool {
 	f.registerForWaiting(ctx)
-	if f.busy || f.registering || f.Source == nil || f.Once && f.drained {
+	isDone := f.Once && f.drained
+	if f.busy || f.registering || f.Source == nil || isDone {
 		return false
 	}
 	if !f.prepared {

@@ -144,7 +144,8 @@ func (q *queue) hasRoom(d *pending) bool {
 	for _, other := range q.busy {
 		bytes += other.d.entry.Size
 	}
-	return len(q.busy) == 0 || len(q.busy) < maxHandling/queuePart && bytes <= maxHandlingBytes/queuePart
+	fits := len(q.busy) < maxHandling/queuePart && bytes <= maxHandlingBytes/queuePart
+	return len(q.busy) == 0 || fits
 }
 
 // isFreeFor reports whether a delivery that is not in a queue yet would be handed over at once. It is false for an ordered
@@ -184,7 +185,8 @@ func (p *Plan) canStart(size int64) bool {
 	if p.Serial && h.last != nil && len(h.last.busy) > 0 {
 		return false
 	}
-	return h.deliveries == 0 || h.deliveries < maxHandling && h.bytes+size+p.keptBytes <= maxHandlingBytes
+	fits := h.deliveries < maxHandling && h.bytes+size+p.keptBytes <= maxHandlingBytes
+	return h.deliveries == 0 || fits
 }
 
 // goesTo reports whether a delivery waits for a target that its hook has, or that the owner has chosen for it.

@@ -158,7 +158,8 @@ func (p *Plan) reportResult(f finished) {
 		notify(Warn, "the program failed; the delivery will be retried")
 	}
 	problem := ""
-	if t.State == journal.Waiting || t.State == journal.SetAside && f.outcome == Failed {
+	hasFailedTooLong := t.State == journal.SetAside && f.outcome == Failed
+	if t.State == journal.Waiting || hasFailedTooLong {
 		problem = "the program fails for the hook " + f.d.entry.Hook
 	}
 	if problem != f.q.problem && f.d.entry.IsStray(t) {
@@ -175,7 +176,8 @@ func (p *Plan) setProblem(q *queue, problem string) {
 	q.problem = problem
 	shown := ""
 	for _, other := range p.queues {
-		if shown == "" || other.problem != "" && other.problem < shown {
+		sortsFirst := other.problem != "" && other.problem < shown
+		if shown == "" || sortsFirst {
 			shown = other.problem
 		}
 	}

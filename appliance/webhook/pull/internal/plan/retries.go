@@ -115,7 +115,8 @@ func (p *Plan) postpone(j *job, statusBefore int, asked time.Duration) {
 		q.pauses = 0
 	}
 	p.noteFailure(j)
-	if isFirst := p.failsForAll(q) && q.pauses == 0; isFirst || p.needsTurn(j) {
+	beginsToFailForAll := p.failsForAll(q) && q.pauses == 0
+	if beginsToFailForAll || p.needsTurn(j) {
 		q.pauses++
 		q.retryAt = now + p.backoff(j, q.pauses)
 	}
