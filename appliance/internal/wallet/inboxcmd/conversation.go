@@ -42,89 +42,84 @@ func (x *index) conversation(q conversationQuery) (conversation, error) {
 	if err := x.begin(); err != nil {
 		return conversation{}, err
 	}
-	exchange := x.mailbox.ExchangeWith(x.book, q.With)
-	oldestUnread, hasAllUnread := x.oldestUnread(exchange)
-	result := conversation{Turns: []turn{}, UnreadBefore: []string{}, HasAllUnread: hasAllUnread, IsComplete: hasAllUnread}
+	partner := receiving.PartnerWith(x.book, q.With)
+	oldestUnread, before, hasAllUnread := x.unreadOf(partner, x.byID[q.Open])
+	result := conversation{Turns: []turn{}, UnreadBefore: before, HasAllUnread: hasAllUnread, IsComplete: hasAllUnread}
 	oldest := max(oldestUnread, slices.Index(x.items, x.byID[q.BackTo]))
-	var items []*item
-	for i, it := range x.items {
-		belongs, ok := x.belongs(it, exchange)
-		result.IsComplete = result.IsComplete && ok
-		if it.gist != nil && exchange.Doubts(it.letter()) {
-			result.Doubtful++
-		}
-		if !belongs {
-			continue
-		}
-		items = append(items, it)
-		if len(items) > q.Count && i > oldest { // the last item only tells that there are earlier turns
-			break
-		}
-	}
-	slices.Reverse(items)
-	letters := make([]letter.Letter, len(items))
-	open := x.byID[q.Open]
-	for i, it := range items {
-		letters[i] = it.letter()
-		letters[i].New = it.unread || it.ID == q.BackTo
-		if it.unread && !it.isMarked && open != nil && newestFirst(open, it) < 0 {
-			result.UnreadBefore = append(result.UnreadBefore, it.ID)
-		}
-	}
-	turns, hasEarlier, err := exchange.Turns(letters, q.Count)
+	copies, err := x.mailbox.Copies(partner.DIDs...)
 	if err != nil {
-		result.Problem = displayname.Line(err.Error())
+		result.Problem = displayname.Line("your own messages are left out: " + err.Error())
 	}
-	result.HasEarlier = hasEarlier
-	for _, t := range turns {
-		if t.Own != nil {
-			result.Turns = append(result.Turns, turn{Own: new(ownMessageOf(*t.Own))})
-		} else {
-			it := items[t.Received]
-			result.Turns = append(result.Turns, turn{Received: new(it.row.at(*it))})
+	next := 0 // the position of the item whose turn is still to come
+	received := func(yield func(receiving.Turn) bool) {
+		for ; next < len(x.items); next++ {
+			it := x.items[next]
+			belongs, ok := x.belongs(it, partner)
+			result.IsComplete = result.IsComplete && ok
+			if it.gist != nil && partner.IsClaimedBy(it.letter()) {
+				result.Doubtful++
+			}
+			if belongs && !yield(receiving.Turn{Entry: it.Entry, Letter: it.letter()}) {
+				return
+			}
+		}
+	}
+	for t := range x.mailbox.Turns(received, copies) {
+		switch {
+		case len(result.Turns) >= q.Count && next > oldest:
+			result.HasEarlier = true
+			return result, nil
+		case t.Own != nil:
+			result.Turns = append(result.Turns, turn{Own: new(ownMessageOf(t.Own()))})
+		default:
+			result.Turns = append(result.Turns, turn{Received: new(x.items[next].row.at(*x.items[next]))})
 		}
 	}
 	return result, nil
 }
 
-// oldestUnread returns the position of the oldest unread item of a conversation, or -1. ok is false if that is left for
-// another step.
-func (x *index) oldestUnread(exchange receiving.Exchange) (oldest int, ok bool) {
-	oldest = -1
+// unreadOf returns the position of the oldest unread item of a conversation, or -1, and its UnreadBefore. open may be nil.
+// ok is false if that is left for another step.
+func (x *index) unreadOf(partner receiving.Partner, open *item) (oldest int, before []string, ok bool) {
+	oldest, before = -1, []string{}
 	for i, it := range x.items {
 		if !it.unread {
 			continue
 		}
-		switch belongs, ok := x.belongs(it, exchange); {
+		switch belongs, ok := x.belongs(it, partner); {
 		case !ok:
-			return -1, false
+			return -1, []string{}, false
 		case belongs:
 			oldest = i
+			if !it.isMarked && open != nil && newestFirst(open, it) < 0 {
+				before = append(before, it.ID)
+			}
 		}
 	}
-	return oldest, true
+	slices.Reverse(before)
+	return oldest, before, true
 }
 
 // belongs reports whether an item is part of a conversation. ok is false if that is left for another step. It opens no
 // envelope whose header names somebody else, unless it is unread: that may be the partner at a new address.
-func (x *index) belongs(it *item, exchange receiving.Exchange) (belongs, ok bool) {
+func (x *index) belongs(it *item, partner receiving.Partner) (belongs, ok bool) {
 	if !it.unread && it.gist == nil && it.named == nil && x.hasTime() {
 		it.named = new(did.ID(strings.Clone(string(x.mailbox.NamedSender(it.Entry)))))
 	}
 	switch {
-	case it.named != nil && !exchange.MayInclude(*it.named):
+	case it.named != nil && !partner.MayBe(*it.named):
 		return false, true
 	case !x.load(it):
 		return false, false
 	case it.lookup != nil:
-		return false, !exchange.Doubts(it.letter())
+		return false, !partner.IsClaimedBy(it.letter())
 	}
-	return exchange.Includes(it.letter()), true
+	return partner.Wrote(it.letter()), true
 }
 
-// letter returns what a receiving.Exchange needs to know of an item.
+// letter returns what the choice and the order of a conversation need of an item.
 func (it *item) letter() letter.Letter {
-	return letter.Letter{Arrived: it.Arrived, Proved: it.from != "", From: it.from, Claimed: it.claimed, ID: it.id, Thread: it.thread}
+	return letter.Letter{Proved: it.from != "", From: it.from, Claimed: it.claimed, ID: it.id, Thread: it.thread}
 }
 
 // turnText is the text of a turn, for a row that has only its start.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/receiving"
 )
 
 // choice is what the owner wants to delete: some messages and copies, or else a whole conversation.
@@ -73,16 +74,16 @@ func (x *index) chosen(c choice) (items []*item, isComplete bool, err error) {
 		}
 		return items, true, nil
 	}
-	exchange := x.mailbox.ExchangeWith(x.book, c.With).Exact(x.book)
+	partner := receiving.PartnerWith(x.book, c.With).Exact(x.book)
 	for _, it := range x.items {
-		switch belongs, ok := x.belongs(it, exchange); {
+		switch belongs, ok := x.belongs(it, partner); {
 		case !ok:
 			return nil, false, nil
 		case belongs:
 			items = append(items, it)
 		}
 	}
-	copies, err := x.mailbox.Copies(exchange.DIDs()...)
+	copies, err := x.mailbox.Copies(partner.DIDs...)
 	if err != nil {
 		return nil, false, fmt.Errorf("listing your own messages: %w", err)
 	}

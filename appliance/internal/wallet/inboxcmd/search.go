@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/receiving"
 )
 
 // matcher returns a function that reports whether an item fits a search. ok is false if that is left for another step.
@@ -60,7 +61,7 @@ func (x *index) cutPartners(search string) (rest string, partners map[string]boo
 		if !ok {
 			return "", nil, "from: needs a contact's whole name"
 		}
-		for _, id := range x.mailbox.ExchangeWith(x.book, c.DID).Exact(x.book).DIDs() {
+		for _, id := range receiving.PartnerWith(x.book, c.DID).Exact(x.book).DIDs {
 			partners[digestOf(id)] = true
 		}
 		rest += " " + after

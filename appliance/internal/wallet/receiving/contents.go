@@ -26,20 +26,20 @@ func ContentsOf(ctx context.Context, f wallet.CorrespondentFlags, owner did.ID, 
 	if err != nil {
 		return Contents{}, err
 	}
-	p = p.exact(o.Contacts)
+	p = p.Exact(o.Contacts)
 	fresh, errNew := o.Inbox.NewExcept(nil) // first, so that an entry that moves is in one of the lists
 	isListed := inbox.OneOf(fresh)
 	seen, errSeen := o.Inbox.SeenIf(func(e inbox.Entry) bool { return !isListed(e) })
-	copies, errCopies := sent.In(string(o.Inbox)).List(owner, p.dids...)
+	copies, errCopies := sent.In(string(o.Inbox)).List(owner, p.DIDs...)
 	c := Contents{Partner: p.String(), Copies: copies}
 	for _, e := range slices.Concat(fresh, seen) {
 		if ctx.Err() != nil || !p.mayHaveWritten(o, e) {
 			continue
 		}
 		switch l := o.Skim(e); {
-		case p.wrote(l):
+		case p.Wrote(l):
 			c.Received = append(c.Received, e)
-		case p.has(did.ID(l.Claimed)):
+		case p.IsClaimedBy(l):
 			c.Doubtful++
 		}
 	}

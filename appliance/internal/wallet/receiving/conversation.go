@@ -22,11 +22,15 @@ import (
 // later is printed out of its order.
 const conversationHeadStart = 10 * time.Second
 
-// conversation prints the letters from and to one partner in the order of their times. A received letter has the time of
-// its arrival, because its sender can write any date. Each pass prints what the earlier ones have not.
+var (
+	errMissed = errors.New("another read has taken a new message first")
+	errHalted = errors.New("the printing has stopped")
+)
+
+// conversation prints the letters from and to one partner. Each pass prints what the earlier ones have not.
 type conversation struct {
 	*display
-	partner partner
+	partner Partner
 	self    did.ID
 	last    int // The first pass prints only this many earlier letters, unless it is 0.
 
@@ -40,10 +44,6 @@ type conversation struct {
 	retryAt time.Time
 	pause   time.Duration
 
-	// These wait to be printed in the present pass.
-	received []inbox.Entry
-	written  []*ownLetter
-
 	copies   int  // This many were printed.
 	reminded bool // summarize has looked for an announcement of the partner.
 
@@ -56,7 +56,7 @@ type conversation struct {
 }
 
 // newConversation returns a conversation before its first pass. The caller must call finish.
-func (r Reading) newConversation(ctx context.Context, c collector, screen Screen, p partner) *conversation {
+func (r Reading) newConversation(ctx context.Context, c collector, screen Screen, p Partner) *conversation {
 	return &conversation{display: r.newDisplay(ctx, c, screen, nil), partner: p, self: c.owner.DID(), last: r.Last,
 		printed: map[string]bool{}, notSeen: map[string]bool{}, notNew: map[string]bool{}, noted: map[string]bool{}}
 }
@@ -106,8 +106,10 @@ func (v *conversation) showOnce(ctx context.Context, a account) error {
 // isDue reports whether follow has work. It reads no file.
 func (v *conversation) isDue() bool {
 	files := slices.Concat(v.inbox.Folders(), sent.In(string(v.inbox)).Folders(), v.bookFiles())
-	return v.files.Changed(files...) || !v.isComplete || v.hasLookups() || len(v.again) > 0 && time.Now().After(v.retryAt)
+	return v.files.Changed(files...) || !v.isComplete || v.hasLookups() || v.isRetryDue()
 }
+
+func (v *conversation) isRetryDue() bool { return len(v.again) > 0 && time.Now().After(v.retryAt) }
 
 // follow makes a pass of --follow.
 func (v *conversation) follow(ctx context.Context) error {
@@ -122,7 +124,7 @@ func (v *conversation) follow(ctx context.Context) error {
 			delete(v.notSeen, u.ID)
 		}
 	}
-	if len(v.again) > 0 && time.Now().After(v.retryAt) {
+	if v.isRetryDue() {
 		for _, id := range v.again {
 			delete(v.notSeen, id)
 			delete(v.notNew, id)
@@ -149,7 +151,7 @@ func (v *conversation) reloadPartner() {
 	if !ok {
 		return
 	}
-	if p := partnerOf(v.opener.Contacts, c); !slices.Equal(p.dids, v.partner.dids) {
+	if p := partnerOf(v.opener.Contacts, c); !slices.Equal(p.DIDs, v.partner.DIDs) {
 		v.partner = p
 		clear(v.notSeen)
 		clear(v.notNew)
@@ -159,22 +161,35 @@ func (v *conversation) reloadPartner() {
 // pass prints the letters that are not printed yet.
 func (v *conversation) pass(ctx context.Context) error {
 	v.asker = v.senders.asker(maxMailDelay)
-	for {
-		fresh, err := v.newFromPartner(ctx) // The new entries come first, so that one that moves is in one of the lists.
-		if err != nil {
+	err := errMissed
+	for errors.Is(err, errMissed) {
+		err = v.showTurns(ctx)
+	}
+	return err
+}
+
+// showTurns makes one attempt at a pass.
+func (v *conversation) showTurns(ctx context.Context) error {
+	fresh, err := v.newFromPartner(ctx) // The new entries come first, so that one that moves is in one of the lists.
+	if err != nil {
+		return err
+	}
+	earlier, copies, err := v.listEarlier()
+	if err != nil {
+		return err
+	}
+	received := func(yield func(Turn) bool) {
+		err = v.eachEntry(ctx, earlier, fresh, func(e inbox.Entry) error { return v.yieldEntry(ctx, e, yield) })
+	}
+	for t := range turns(received, copies, v.opener.Secrets, false) {
+		if err := cmp.Or(err, context.Cause(ctx)); err != nil {
 			return err
 		}
-		if err := v.listEarlier(); err != nil {
+		if err := v.showTurn(ctx, t); err != nil && !errors.Is(err, inbox.ErrLater) {
 			return err
-		}
-		missed, err := v.showNew(ctx, fresh)
-		if err != nil {
-			return err
-		}
-		if !missed {
-			return v.showRest(ctx)
 		}
 	}
+	return cmp.Or(err, context.Cause(ctx))
 }
 
 // newFromPartner returns the new entries that are from the partner. It checks the others for announcements.
@@ -189,7 +204,7 @@ func (v *conversation) newFromPartner(ctx context.Context) (fresh []inbox.Entry,
 		switch {
 		case ctx.Err() != nil:
 			return nil, context.Cause(ctx)
-		case v.partner.wrote(l):
+		case v.partner.Wrote(l):
 			fresh = append(fresh, e)
 		case !errors.Is(l.Cause, errRunning) && !errors.Is(l.Cause, fs.ErrNotExist):
 			v.leaveNew(e, l)
@@ -211,7 +226,7 @@ func (v *conversation) onlyPartner(id did.ID) (did.Party, error) {
 	if v.partner.has(id) {
 		return v.senders.await(id)
 	}
-	return noLookup(id)
+	return did.Party{}, letter.ErrNotLookedUp
 }
 
 // leaveNew notes a new entry that is not part of the conversation.
@@ -229,7 +244,7 @@ func (v *conversation) leaveNew(e inbox.Entry, l letter.Letter) {
 
 // noteDoubt keeps a letter that is left out for a notice, if it may be from the partner.
 func (v *conversation) noteDoubt(e inbox.Entry, l letter.Letter) {
-	isDoubtful := v.partner.has(did.ID(l.Claimed))
+	isDoubtful := v.partner.IsClaimedBy(l)
 	if !isDoubtful && l.Error != "" {
 		named, err := v.opener.NamedSender(e)
 		isDoubtful = v.partner.has(named) || isTemporary(err)
@@ -246,37 +261,32 @@ func (v *conversation) noteDoubt(e inbox.Entry, l letter.Letter) {
 	}
 }
 
-// listEarlier finds the earlier entries that may be from the partner, and the copies of the letters to the partner.
-func (v *conversation) listEarlier() error {
-	entries, err := v.inbox.SeenExcept(v.notSeen)
+// listEarlier returns the earlier entries that may be from the partner, and the copies of the letters to the partner. It
+// leaves out those that are printed.
+func (v *conversation) listEarlier() (earlier []inbox.Entry, copies []sent.Entry, err error) {
+	earlier, err = v.inbox.SeenExcept(v.notSeen)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	v.received = slices.DeleteFunc(entries, func(e inbox.Entry) bool {
-		if v.printed[e.ID] || !v.partner.mayHaveWritten(&v.opener, e) {
-			v.notSeen[e.ID] = true
-		}
+	earlier = slices.DeleteFunc(earlier, func(e inbox.Entry) bool {
+		v.notSeen[e.ID] = v.printed[e.ID] || !v.partner.mayHaveWritten(&v.opener, e)
 		return v.notSeen[e.ID]
 	})
-	copies, err := sent.In(string(v.inbox)).List(v.self, v.partner.dids...)
+	copies, err = sent.In(string(v.inbox)).List(v.self, v.partner.DIDs...)
 	if err != nil { // The other side is still worth printing.
 		v.unsaved = cmp.Or(v.unsaved, fmt.Errorf("your own messages are left out: %w", err))
 		v.warnOnce(v.unsaved)
 		v.isComplete = false
 	}
-	v.written = nil
-	for _, e := range copies {
+	copies = slices.DeleteFunc(copies, func(e sent.Entry) bool {
 		endsSoon := v.read.Follow && e.State == sent.Sending // A later pass prints it with its result.
 		v.isComplete = v.isComplete && !endsSoon             // No file changes if its command is killed.
-		if !v.printed[e.Name] && !endsSoon {
-			v.written = append(v.written, &ownLetter{Entry: e})
-		}
-	}
+		return v.printed[e.Name] || endsSoon
+	})
 	if v.last > 0 {
-		v.keepLast(v.last)
-		v.last = 0
+		earlier, copies = v.keepLast(earlier, copies)
 	}
-	return nil
+	return earlier, copies, nil
 }
 
 // warnOnce warns of an error during --follow, which does not return it.
@@ -287,128 +297,105 @@ func (v *conversation) warnOnce(err error) {
 	}
 }
 
-// keepLast skips all but the last count earlier letters of both sides. It opens no entry before these.
-func (v *conversation) keepLast(count int) {
+// keepLast returns the letters that --last asks for, and counts the others as printed. It opens none of the others.
+func (v *conversation) keepLast(earlier []inbox.Entry, copies []sent.Entry) ([]inbox.Entry, []sent.Entry) {
 	v.opener.Lookup = v.onlyPartner
-	i, j := len(v.received), len(v.written)
-	for count > 0 && i+j > 0 {
-		if i == 0 || j > 0 && v.written[j-1].Written.After(v.received[i-1].Arrived) {
-			j--
-			count--
-			continue
-		}
-		i--
-		if v.partner.wrote(v.opener.Skim(v.received[i])) {
-			count--
+	unopened := func(yield func(Turn) bool) {
+		for i := len(earlier) - 1; i >= 0 && yield(Turn{Entry: earlier[i]}); i-- {
 		}
 	}
-	for _, e := range v.received[:i] {
-		v.printed[e.ID] = true
+	for t := range turns(unopened, copies, nil, true) {
+		if v.last == 0 {
+			v.printed[t.ID] = true
+		} else if t.Own != nil || v.partner.Wrote(v.opener.Skim(t.Entry)) {
+			v.last--
+		}
 	}
-	for _, own := range v.written[:j] {
-		v.printed[own.Name] = true
-	}
-	v.received, v.written = v.received[i:], v.written[j:]
+	v.last = 0
+	return slices.DeleteFunc(earlier, func(e inbox.Entry) bool { return v.printed[e.ID] }),
+		slices.DeleteFunc(copies, func(e sent.Entry) bool { return v.printed[e.Name] })
 }
 
-// showNew prints the partner's new entries, and the letters before them. It reports whether another read has taken one
-// of them first.
-func (v *conversation) showNew(ctx context.Context, fresh []inbox.Entry) (missed bool, err error) {
-	if len(fresh) == 0 {
-		return false, nil
-	}
-	if err := v.showReceived(ctx, fresh[0].Arrived); err != nil { // A slow reader of these holds up no other read.
-		return false, err
-	}
-	left := make(map[string]bool, len(fresh))
-	for _, e := range fresh {
-		left[e.ID] = true
-	}
-	err = v.inbox.ShowNew(ctx, func(e inbox.Entry) error {
-		if !left[e.ID] {
-			return inbox.ErrLater
+// eachEntry calls visit for the earlier and the new entries, oldest first. For a new entry, visit is like the function of
+// Inbox.ShowNew. The result is errMissed if another read has taken one of the new entries.
+func (v *conversation) eachEntry(ctx context.Context, earlier, fresh []inbox.Entry, visit func(inbox.Entry) error) error {
+	visitUpTo := func(last inbox.Entry) (err error) {
+		for ; err == nil && len(earlier) > 0 && !earlier[0].Arrived.After(last.Arrived); earlier = earlier[1:] {
+			err = visit(earlier[0])
 		}
-		delete(left, e.ID)
-		if err := v.showReceived(ctx, e.Arrived); err != nil {
+		return err
+	}
+	if len(fresh) > 0 {
+		if err := visitUpTo(fresh[0]); err != nil { // A slow reader of these holds up no other read.
 			return err
 		}
+		isFresh, left := inbox.OneOf(fresh), len(fresh)
+		err := v.inbox.ShowNew(ctx, func(e inbox.Entry) error {
+			if !isFresh(e) {
+				return inbox.ErrLater
+			}
+			left--
+			if err := visitUpTo(e); err != nil {
+				return err
+			}
+			return visit(e)
+		})
+		if err != nil || left > 0 {
+			return cmp.Or(err, errMissed)
+		}
+	}
+	if len(earlier) == 0 {
+		return nil
+	}
+	return visitUpTo(earlier[len(earlier)-1])
+}
+
+// yieldEntry opens an entry, and yields it if it is from the partner. Otherwise it saves no attachment. It returns
+// inbox.ErrLater for a new entry that is not printed afterwards.
+func (v *conversation) yieldEntry(ctx context.Context, e inbox.Entry, yield func(Turn) bool) error {
+	v.opener.Lookup, v.opener.OnlyFirst = v.onlyPartner, v.savesOnlyFirst(e)
+	if e.IsNew() {
 		v.opener.Lookup = v.anySender
-		return v.showEntry(ctx, e)
-	})
-	return len(left) > 0, err
-}
-
-// showRest prints the remaining earlier letters of both sides.
-func (v *conversation) showRest(ctx context.Context) error {
-	if n := len(v.received); n > 0 {
-		if err := v.showReceived(ctx, v.received[n-1].Arrived); err != nil {
-			return err
-		}
 	}
-	return v.showWritten(ctx, func(*ownLetter) bool { return true })
-}
-
-// showReceived prints the earlier entries up to a time, each after the copies that precede it.
-func (v *conversation) showReceived(ctx context.Context, end time.Time) error {
-	for len(v.received) > 0 && !v.received[0].Arrived.After(end) {
-		e := v.received[0]
-		v.received = v.received[1:]
-		v.opener.Lookup = v.onlyPartner
-		if err := v.showEntry(ctx, e); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// showEntry prints an entry after the copies that precede it, if it is from the partner. Otherwise it saves no attachment,
-// and returns inbox.ErrLater for a new entry.
-func (v *conversation) showEntry(ctx context.Context, e inbox.Entry) error {
-	v.opener.OnlyFirst = v.savesOnlyFirst(e)
-	l, err := v.opener.OpenIf(e, v.partner.wrote)
+	l, err := v.opener.OpenIf(e, v.partner.Wrote)
 	v.noteUnsaved(e, err)
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case !v.partner.wrote(l) && e.IsNew():
+	case v.partner.Wrote(l):
+		if !yield(Turn{Entry: e, Letter: l}) {
+			return errHalted
+		}
+	case e.IsNew():
 		v.leaveNew(e, l)
-		return inbox.ErrLater
-	case !v.partner.wrote(l):
+	default:
 		v.notSeen[e.ID] = true
 		v.noteDoubt(e, l)
-		return nil
 	}
-	if err := v.showWritten(ctx, func(own *ownLetter) bool { return own.precedes(l, v.opener.Secrets) }); err != nil {
-		return err
+	if e.IsNew() && !v.printed[e.ID] {
+		return inbox.ErrLater
 	}
-	l.Direction = letter.Received
-	if isSame(l.From, v.partner.DID) {
-		l.Contact = v.partner.Name // Several contacts may have one DID.
-	} else if l.Contact == "" {
-		l.Former = v.partner.Name
-	}
-	if err := v.present(ctx, e, l); err != nil {
-		return err
-	}
-	v.printed[e.ID] = true
-	v.notSeen[e.ID] = true
 	return nil
 }
 
-// showWritten prints the next copies for as long as they are due.
-func (v *conversation) showWritten(ctx context.Context, isDue func(*ownLetter) bool) error {
-	for len(v.written) > 0 && ctx.Err() == nil && isDue(v.written[0]) {
-		own := v.written[0]
-		v.written[0], v.written = nil, v.written[1:] // This frees its text.
-		c := own.open(v.opener.Secrets)
+func (v *conversation) showTurn(ctx context.Context, t Turn) (err error) {
+	if t.Own != nil {
+		c := t.Own()
 		c.Name = v.partner.Name
-		if err := v.screen.ShowOwn(c); err != nil {
-			return err
-		}
 		v.copies++
-		v.printed[own.Name] = true
+		err = v.screen.ShowOwn(c)
+	} else {
+		l := t.Letter
+		l.Direction = letter.Received
+		if isSame(l.From, v.partner.DID) {
+			l.Contact = v.partner.Name // Several contacts may have one DID.
+		} else if l.Contact == "" {
+			l.Former = v.partner.Name
+		}
+		err = v.present(ctx, t.Entry, l)
 	}
-	return context.Cause(ctx)
+	v.printed[t.ID], v.notSeen[t.ID] = err == nil, err == nil
+	return err
 }
 
 // summarize prepares the notices about the messages that were left out since its last call. Its first call also reminds

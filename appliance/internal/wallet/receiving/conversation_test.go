@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
@@ -97,9 +98,33 @@ func TestAConversationOpensNoEarlierEnvelopeOfOthers(t *testing.T) {
 	r.get(nil, "anonymous")
 	r.read(t, "")
 	v := conversationOf(t, r, "ann")
-	must(t, v.listEarlier())
-	if len(v.received) != 2 || v.received[0].Number != 2 {
-		t.Errorf("the entries to open are %+v, want the numbers 2 and 3", v.received)
+	earlier, _, err := v.listEarlier()
+	must(t, err)
+	if len(earlier) != 2 || earlier[0].Number != 2 {
+		t.Errorf("the entries to open are %+v, want the numbers 2 and 3", earlier)
+	}
+}
+
+func TestTheLastMessageOpensNoEarlierEnvelope(t *testing.T) {
+	r := newReader(t)
+	ann := r.meet("ann")
+	long := func(m *didcrypt.Message) { // Opening such an envelope leaves a summary.
+		m.Attachments = []didcrypt.Attachment{{Filename: "scan", Content: make([]byte, 100_000)}}
+	}
+	r.get(ann, "a", long)
+	r.read(t, "")
+	r.write(ann.DID(), sent.Copy{Text: "b"}, sent.Sent)
+	folder := inbox.Inbox(r.mail())
+	seen, err := folder.Seen()
+	must(t, err)
+	for _, tt := range []struct {
+		last, texts string
+		opens       bool
+	}{{"1", "b", false}, {"2", "a b", true}} {
+		r.wantTexts(t, "ann --last "+tt.last, tt.texts)
+		if _, err := os.Stat(folder.SummaryFile(seen[0])); (err == nil) != tt.opens {
+			t.Errorf("--last %s has opened the earlier envelope: %t, want %t", tt.last, err == nil, tt.opens)
+		}
 	}
 }
 
@@ -262,6 +287,7 @@ func BenchmarkTenThousandMessages(b *testing.B) {
 	} {
 		b.Run(tt.name, func(b *testing.B) {
 			tt.read.Offline, tt.read.MaxAnswer, tt.read.Identity, tt.read.Contacts = true, 64<<20, r.file, r.contacts
+			tt.read.Notify = notice.Print
 			defer func(out, errs *os.File) { os.Stdout, os.Stderr = out, errs }(os.Stdout, os.Stderr)
 			os.Stdout, os.Stderr = null, null
 			for b.Loop() {

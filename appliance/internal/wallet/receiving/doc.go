@@ -34,9 +34,9 @@
 //	unsaved.go       saves the files that an earlier read has not saved
 //	conversation.go  the passes of read NAME
 //	sides.go         the partner of a conversation, and the owner's copies
+//	turns.go         the order of a conversation, for read NAME and for a page
 //	contents.go      what delete NAME chooses from
 //	mailbox.go       Mailbox: the same steps for a page
-//	exchange.go      Exchange: a conversation for a page
 //	marker.go        records what follows from a letter that the owner has seen
 //	lookups.go       looks up senders in the background
 //	rotation.go      checks the announcements of new addresses

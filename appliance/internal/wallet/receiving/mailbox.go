@@ -217,7 +217,7 @@ func (m *Mailbox) Copies(to ...did.ID) ([]sent.Entry, error) {
 
 // OpenCopy opens a copy. One that does not open has an error.
 func (m *Mailbox) OpenCopy(e sent.Entry) letter.Copy {
-	return (&ownLetter{Entry: e}).open(wallet.SecretsOf(m.c.owner))
+	return openCopy(e, wallet.SecretsOf(m.c.owner))
 }
 
 // ForgetLookups makes Open look up senders again, because nodes recover and senders change their keys.

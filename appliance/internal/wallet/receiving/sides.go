@@ -17,34 +17,45 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 )
 
-// partner is the other side of a conversation.
-type partner struct {
+// Partner is the other side of a conversation.
+type Partner struct {
 	contacts.Contact          // The name is "" for a DID that is no contact.
-	dids             []did.ID // The DIDs are the present one and the former ones.
+	DIDs             []did.ID // The former DIDs come before the present one.
 	canonical        []did.ID
 }
 
-func partnerOf(book contacts.Book, c contacts.Contact) partner {
-	p := partner{Contact: c}
-	p.dids = append(book.FormerOf(c), c.DID)
-	for _, id := range p.dids {
+// PartnerWith returns the person who has or had a DID.
+func PartnerWith(book contacts.Book, id did.ID) Partner {
+	c, ok := book.Of(id)
+	if !ok {
+		c, ok = book.ByFormer(id)
+	}
+	if !ok {
+		c = contacts.Contact{DID: id}
+	}
+	return partnerOf(book, c)
+}
+
+func partnerOf(book contacts.Book, c contacts.Contact) Partner {
+	p := Partner{Contact: c, DIDs: append(book.FormerOf(c), c.DID)}
+	for _, id := range p.DIDs {
 		p.canonical = append(p.canonical, id.Canonical())
 	}
 	return p
 }
 
-// exact returns the partner without the former DIDs that are another contact's by now. A deletion must spare that contact's mail.
-func (p partner) exact(book contacts.Book) partner {
+// Exact returns the partner without the former DIDs that are another contact's by now. A deletion must spare that contact's mail.
+func (p Partner) Exact(book contacts.Book) Partner {
 	isOthers := func(id did.ID) bool {
 		_, isContact := book.Of(id)
 		return isContact && !isSame(id, p.DID)
 	}
-	p.dids, p.canonical = slices.DeleteFunc(slices.Clone(p.dids), isOthers), slices.DeleteFunc(slices.Clone(p.canonical), isOthers)
+	p.DIDs, p.canonical = slices.DeleteFunc(slices.Clone(p.DIDs), isOthers), slices.DeleteFunc(slices.Clone(p.canonical), isOthers)
 	return p
 }
 
 // findPartner returns the partner that a name or a DID stands for.
-func findPartner(f wallet.CorrespondentFlags, name string) (partner, error) {
+func findPartner(f wallet.CorrespondentFlags, name string) (Partner, error) {
 	book, err := f.ReadBook()
 	if contacts.IsDID(name) {
 		id, err := f.ParseDID(name)
@@ -59,27 +70,33 @@ func findPartner(f wallet.CorrespondentFlags, name string) (partner, error) {
 	case ok:
 		return partnerOf(book, c), nil // The display warns of former DIDs that cannot be read.
 	case err != nil && len(book.List) == 0:
-		return partner{}, err
+		return Partner{}, err
 	}
-	return partner{}, fmt.Errorf("%s is neither a contact, a DID nor a number: \"holdmail contact list\" prints the names", displayname.Quote(name))
+	return Partner{}, fmt.Errorf("%s is neither a contact, a DID nor a number: \"holdmail contact list\" prints the names", displayname.Quote(name))
 }
 
 // String names the partner in a sentence.
-func (p partner) String() string { return cmp.Or(p.Name, terminal.Line(string(p.DID))) }
+func (p Partner) String() string { return cmp.Or(p.Name, terminal.Line(string(p.DID))) }
 
-func (p partner) has(id did.ID) bool { return id != "" && slices.Contains(p.canonical, id.Canonical()) }
+func (p Partner) has(id did.ID) bool { return id != "" && slices.Contains(p.canonical, id.Canonical()) }
 
-// wrote reports whether a letter is proved to be from the partner.
-func (p partner) wrote(l letter.Letter) bool { return l.Proved && p.has(l.From) }
+// Wrote reports whether a letter is proved to be from the partner.
+func (p Partner) Wrote(l letter.Letter) bool { return l.Proved && p.has(l.From) }
 
-// mayHaveWritten reports whether an entry is worth opening, because its header names the partner or no sender.
-func (p partner) mayHaveWritten(o *letter.Opener, e inbox.Entry) bool {
+// IsClaimedBy reports whether a letter names the partner as its sender, without proof.
+func (p Partner) IsClaimedBy(l letter.Letter) bool { return p.has(did.ID(l.Claimed)) }
+
+// MayBe reports whether an envelope is worth opening, because its header names the partner or no sender.
+func (p Partner) MayBe(named did.ID) bool { return named == "" || p.has(named) }
+
+// mayHaveWritten is like MayBe, and reads the header.
+func (p Partner) mayHaveWritten(o *letter.Opener, e inbox.Entry) bool {
 	named, _ := o.NamedSender(e) // A file that cannot be read gives the same error when it is opened.
-	return named == "" || p.has(named)
+	return p.MayBe(named)
 }
 
 // earlierParts returns a notice for each identity that was set aside and has a part of the conversation.
-func (p partner) earlierParts(a account, book contacts.Book, name string) (notices []string) {
+func (p Partner) earlierParts(a account, book contacts.Book, name string) (notices []string) {
 	word := terminal.ShellWord(name)
 	if contacts.IsDID(name) {
 		word = terminal.ShellWord(string(p.DID))
@@ -101,9 +118,9 @@ func (p partner) earlierParts(a account, book contacts.Book, name string) (notic
 }
 
 // hasPart reports whether an old identity has a letter to or from the partner in a folder. It uses no network.
-func (p partner) hasPart(old wallet.OldIdentity, mail string, book contacts.Book) bool {
+func (p Partner) hasPart(old wallet.OldIdentity, mail string, book contacts.Book) bool {
 	inbox.Inbox(mail).Prune()
-	if copies, _ := sent.In(mail).List(old.DID(), p.dids...); len(copies) > 0 {
+	if copies, _ := sent.In(mail).List(old.DID(), p.DIDs...); len(copies) > 0 {
 		return true
 	}
 	o := wallet.OfflineOpener(old.Identity, inbox.Inbox(mail), book)
@@ -114,35 +131,13 @@ func (p partner) hasPart(old wallet.OldIdentity, mail string, book contacts.Book
 			return false
 		}
 		l := o.Skim(e)
-		return p.wrote(l) || l.Error != "" && p.has(did.ID(l.Claimed))
+		mayBeUnopened := l.Error != "" && p.IsClaimedBy(l)
+		return p.Wrote(l) || mayBeUnopened
 	})
 }
 
-func noLookup(did.ID) (did.Party, error) { return did.Party{}, letter.ErrNotLookedUp }
-
-// ownLetter is a copy that is opened when it is first needed.
-type ownLetter struct {
-	sent.Entry
-	opened *letter.Copy
-}
-
-// precedes reports whether the copy is printed before a received letter. A letter follows the one that it answers,
-// because the clock of the relay may differ from the clock of this computer.
-func (own *ownLetter) precedes(l letter.Letter, secrets []didcrypt.Secret) bool {
-	switch c := own.open(secrets); {
-	case l.Thread != "" && l.Thread == c.ID:
-		return true
-	case c.Thread != "" && c.Thread == l.ID:
-		return false
-	}
-	return !own.Written.After(l.Arrived.Add(time.Millisecond)) // A relay counts milliseconds.
-}
-
-// open returns the copy. One that does not open has its time, its state and an error.
-func (own *ownLetter) open(secrets []didcrypt.Secret) letter.Copy {
-	if own.opened != nil {
-		return *own.opened
-	}
+// openCopy returns the owner's copy. One that does not open has its time, its state and an error.
+func openCopy(own sent.Entry, secrets []didcrypt.Secret) letter.Copy {
 	c := letter.Copy{Direction: letter.Sent, To: own.To, Entry: own.Name, Created: own.Written.UTC().Truncate(time.Millisecond), Path: own.Path,
 		State: string(own.State), Reason: own.Reason, Remark: remarkOn(own.State)}
 	if own.Upload != nil {
@@ -157,7 +152,6 @@ func (own *ownLetter) open(secrets []didcrypt.Secret) letter.Copy {
 	for _, f := range kept.Files {
 		c.Attachments = append(c.Attachments, letter.Attachment{Name: f.Name, MediaType: f.MediaType, Bytes: int64(f.Bytes)})
 	}
-	own.opened = &c
 	return c
 }
 
