@@ -37,12 +37,14 @@ func TestReleasedFilesAreJoinedFromRawParts(t *testing.T) {
 	})
 }
 
-func TestReleasedMessageIsNotShownAgainFromAnotherEnvelope(t *testing.T) {
+// Release 13 has linked these envelopes with a header.
+func TestReleasedMessageInOtherBytesIsAnotherMessage(t *testing.T) {
 	forReleasesWith(t, "folder.tar.gz", func(t *testing.T, h releasedHome) {
 		h.serveOnion(t, "folder.tar.gz")
 		h.run(t, "read")
-		h.depositSealed(t, releasedOnion, "joined.whole", "deleted.1", "deleted.2", "deleted")
-		h.wantRead(t)
+		h.depositSealed(t, releasedOnion, "joined", "deleted.whole", "deleted.1", "deleted.2", "deleted")
+		h.wantRead(t, "7 deleted")
+		h.wantJoined(t, 7, "deleted")
 	})
 }
 

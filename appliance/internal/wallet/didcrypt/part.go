@@ -2,7 +2,6 @@ package didcrypt
 
 import (
 	"crypto/sha256"
-	"encoding/json/jsontext"
 	"fmt"
 	"io"
 	"strconv"
@@ -61,17 +60,10 @@ func IsRawPart(envelope io.Reader) bool {
 // IsPart reports whether the header of an envelope says that it carries a part of a file, and no message of its own. It
 // decrypts nothing, and stops reading after the header.
 func IsPart(envelope io.Reader) bool {
-	isPart, _ := MarksOf(envelope)
-	return isPart
-}
-
-// MarksOf is like IsPart, and also reports whether the header has the member that Repeats reads.
-func MarksOf(envelope io.Reader) (isPart, mayRepeat bool) {
 	h, err := decodeHeader[struct {
-		IsPart  bool           `json:"holdmail_part"`
-		Repeats jsontext.Value `json:"holdmail_repeats"`
+		IsPart bool `json:"holdmail_part"`
 	}](protectedOf(envelope))
-	return err == nil && h.IsPart, err == nil && h.Repeats != nil
+	return err == nil && h.IsPart
 }
 
 // PartLink names the envelope that carries one part of a file.

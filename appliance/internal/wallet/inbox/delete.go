@@ -22,8 +22,8 @@ var ErrNotDeleted = errors.New("nothing is deleted, because a read is still prin
 
 // Letters opens the entries for Delete.
 type Letters interface {
-	// Links returns the argument of Claim, and whether the envelope opens.
-	Links(Entry) (files [][]didcrypt.PartLink, opens bool)
+	// Links returns the argument of Claim, or nil if the envelope does not open.
+	Links(Entry) [][]didcrypt.PartLink
 	// SavedFiles returns the plain files in FilesOf that were lately seen to be as they were saved.
 	SavedFiles(Entry) []fs.FileInfo
 }
@@ -34,10 +34,6 @@ type Letters interface {
 func (in Inbox) Delete(ctx context.Context, entries []Entry, letters Letters) (deleted int, err error) {
 	if len(entries) == 0 {
 		return 0, nil
-	}
-	checked := checkedParts{}
-	for _, e := range entries { // a read must not wait while large files are checked
-		checked.areIntact(ctx, in.heldBy(e))
 	}
 	if ctx.Err() != nil {
 		return 0, context.Cause(ctx)
@@ -52,30 +48,23 @@ func (in Inbox) Delete(ctx context.Context, entries []Entry, letters Letters) (d
 		ids[i] = e.ID
 	}
 	err = in.Unindex(ids, func() (err error) {
-		deleted, err = in.delete(ctx, entries, letters, checked)
+		deleted, err = in.delete(ctx, entries, letters)
 		return err
 	})
 	return deleted, err
 }
 
 // delete is Delete for a caller that has the lock.
-func (in Inbox) delete(ctx context.Context, entries []Entry, letters Letters, checked checkedParts) (deleted int, err error) {
+func (in Inbox) delete(ctx context.Context, entries []Entry, letters Letters) (deleted int, err error) {
 	removeUnfinishedIn(in.path(filesFolder))
 	isChosen, gone, parts, claims := OneOf(entries), map[string]bool{}, partSet{}, in.Claims()
-	var whole []string
-	defer func() { in.note(wholeFile, whole...) }() // by then, a full disk has room
 	removeFiles := func(e Entry) error {
 		if err := in.removeFilesOf(e, letters); err != nil {
 			return err
 		}
-		files, opens := letters.Links(e)
-		held, err := claims.partsOrLoose(e, files)
+		held, err := claims.partsOrLoose(e, letters.Links(e))
 		if err != nil {
 			return err
-		}
-		isComplete := opens && len(idsWithout(idsOf(files), held)) == 0
-		if isComplete && checked.areIntact(ctx, held) {
-			whole = append(whole, e.ID)
 		}
 		return in.removeParts(e, held, parts)
 	}
@@ -154,21 +143,6 @@ func (c *Claims) partsOrLoose(letter Entry, files [][]didcrypt.PartLink) (partSe
 	found, err := c.unclaimed(idsWithout(idsOf(files), nil))
 	maps.Copy(parts, found)
 	return parts, err
-}
-
-// checkedParts says by its path whether a part is undamaged.
-type checkedParts map[string]bool
-
-// areIntact reports whether all parts are undamaged. It reads each only once, and gives up when ctx ends.
-func (c checkedParts) areIntact(ctx context.Context, parts partSet) bool {
-	all := true
-	for id, part := range parts {
-		if _, isChecked := c[part.Path]; !isChecked && ctx.Err() == nil {
-			c[part.Path] = isIntact(id, part)
-		}
-		all = all && c[part.Path]
-	}
-	return all
 }
 
 // removeParts removes parts of a letter and their folder, and adds them to removed.

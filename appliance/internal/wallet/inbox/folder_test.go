@@ -232,8 +232,8 @@ func wantHarmless(t *testing.T, content map[string]fs.FileInfo, packed []byte) {
 // noLetters opens no envelope.
 type noLetters struct{}
 
-func (noLetters) Links(Entry) ([][]didcrypt.PartLink, bool) { return nil, false }
-func (noLetters) SavedFiles(Entry) []fs.FileInfo            { return nil }
+func (noLetters) Links(Entry) [][]didcrypt.PartLink { return nil }
+func (noLetters) SavedFiles(Entry) []fs.FileInfo    { return nil }
 
 func TestOnlyTheUsersFilesInAFolderOutlastItsLetter(t *testing.T) {
 	in := Inbox(t.TempDir())

@@ -89,11 +89,11 @@ func TestDeleteOnAFullDiskFindsThePartsBeforeItEmptiesTheirLetter(t *testing.T) 
 	save(t, in, parts[0], "letter")
 	entries, errNew := in.NewExcept(nil)
 	disktest.Fill(t, string(in))
-	_, errDelete := in.Delete(t.Context(), entries, linksOf(func(e inbox.Entry) ([][]didcrypt.PartLink, bool) {
+	_, errDelete := in.Delete(t.Context(), entries, linksOf(func(e inbox.Entry) [][]didcrypt.PartLink {
 		if envelope, _ := os.ReadFile(e.Path); len(envelope) == 0 {
-			return nil, false
+			return nil
 		}
-		return [][]didcrypt.PartLink{file.Parts()}, true
+		return [][]didcrypt.PartLink{file.Parts()}
 	}))
 	loose, errLoose := in.Loose()
 	if err := errors.Join(errNew, errDelete, errLoose); err != nil || len(loose) > 0 {

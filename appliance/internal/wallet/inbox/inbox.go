@@ -2,7 +2,7 @@
 //
 // An envelope arrives in new/, under a name that is derived from its bytes. Once it has been shown it moves to seen/,
 // and its name gets a number. The time of its file is when it arrived at the relay, and the file shown keeps that time.
-// The package opens no envelope. One envelope hides another only if both have the same message: see [Inbox.SortOutRepeats].
+// The package opens no envelope. Two envelopes are one message only if their bytes are equal.
 // All else that a later command must know of a message is a [Mark].
 //
 // An envelope whose header says that it is a part of a file is no entry. It waits in parts/ until a letter claims it.

@@ -15,7 +15,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
 
 // save saves envelopes that have all arrived in the same millisecond, with the same id.
@@ -155,75 +154,6 @@ func TestDeleteWaitsForARead(t *testing.T) {
 	}
 }
 
-// Delete calls its function under the lock, so a part that is emptied there counts as undamaged only if it was read before.
-func TestDeleteReadsClaimedPartsBeforeItTakesTheLock(t *testing.T) {
-	in := inbox.Inbox(t.TempDir())
-	parts, file := wallettest.InParts(t, wallettest.NewAddress(t, "https://a.example").DID(), "a", make([]byte, 5000), 5000)
-	links := [][]didcrypt.PartLink{file.Parts()}
-	save(t, in, parts[0], "letter")
-	entries, err := in.NewExcept(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	places, errClaim := in.Claims().Claim(entries[0], links)
-	var errEmpty error
-	_, errDelete := in.Delete(t.Context(), entries, linksOf(func(inbox.Entry) ([][]didcrypt.PartLink, bool) {
-		errEmpty = os.Truncate(places[0][0], 0)
-		return links, true
-	}))
-	if err := errors.Join(errClaim, errEmpty, errDelete); err != nil || !paths.Exists(filepath.Join(string(in), "deleted-whole")) {
-		t.Errorf("the message is not noted as whole: %v", err)
-	}
-}
-
-func TestDeleteTellsTwoCopiesOfAPartApart(t *testing.T) {
-	in := inbox.Inbox(t.TempDir())
-	parts, file := wallettest.InParts(t, wallettest.NewAddress(t, "https://a.example").DID(), "a", make([]byte, 5000), 5000)
-	links := [][]didcrypt.PartLink{file.Parts()}
-	save(t, in, parts[0], "intact", "damaged")
-	entries, err := in.NewExcept(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, errFirst := in.Claims().Claim(entries[0], links)
-	errKill := os.Remove(filepath.Join(string(in), "claimed")) // as if a kill had come before the claim was recorded
-	save(t, in, parts[0])
-	places, errSecond := in.Claims().Claim(entries[1], links)
-	errDamage := os.Truncate(places[0][0], 10)
-	_, errDelete := in.Delete(t.Context(), entries, linksOf(func(inbox.Entry) ([][]didcrypt.PartLink, bool) { return links, true }))
-	whole, errRead := os.ReadFile(filepath.Join(string(in), "deleted-whole"))
-	if err := errors.Join(errFirst, errKill, errSecond, errDamage, errDelete, errRead); err != nil || strings.TrimSpace(string(whole)) != entries[0].ID {
-		t.Errorf("noted as whole: %q, %v; want only %s", whole, err, entries[0].ID)
-	}
-}
-
-func TestAnInterruptedDeleteReadsNoMoreParts(t *testing.T) {
-	parts, file := wallettest.InParts(t, wallettest.NewAddress(t, "https://a.example").DID(), "a", make([]byte, 5000), 5000)
-	for _, isInterrupted := range []bool{false, true} {
-		in := inbox.Inbox(t.TempDir())
-		save(t, in, parts[0], "letter")
-		entries, errNew := in.NewExcept(nil)
-		ctx, cancel := context.WithCancel(t.Context())
-		deleted, errDelete := in.Delete(ctx, entries, linksOf(func(inbox.Entry) ([][]didcrypt.PartLink, bool) {
-			if isInterrupted {
-				cancel()
-			}
-			return [][]didcrypt.PartLink{file.Parts()}, true
-		}))
-		if !errors.Is(errDelete, ctx.Err()) {
-			t.Errorf("Delete = %v, want %v", errDelete, ctx.Err())
-		}
-		cancel()
-		loose, errLoose := in.Loose()
-		if err := errors.Join(errNew, errLoose); err != nil || deleted != 1 || len(loose) > 0 {
-			t.Errorf("%d deleted, %d parts left, %v; want the message gone with its parts", deleted, len(loose), err)
-		}
-		if isWhole := paths.Exists(filepath.Join(string(in), "deleted-whole")); isWhole == isInterrupted {
-			t.Errorf("interrupted: %v, noted as whole: %v", isInterrupted, isWhole)
-		}
-	}
-}
-
 func TestAnEntryWithoutAWholeArrivalHasTheTimeOfItsFile(t *testing.T) {
 	for _, arrival := range []string{"", " 2020-01-02T03:04:05.6"} {
 		in := inbox.Inbox(t.TempDir())
@@ -240,9 +170,9 @@ func TestAnEntryWithoutAWholeArrivalHasTheTimeOfItsFile(t *testing.T) {
 }
 
 // linksOf is an inbox.Letters without saved files.
-type linksOf func(inbox.Entry) ([][]didcrypt.PartLink, bool)
+type linksOf func(inbox.Entry) [][]didcrypt.PartLink
 
-func (f linksOf) Links(e inbox.Entry) ([][]didcrypt.PartLink, bool) { return f(e) }
-func (linksOf) SavedFiles(inbox.Entry) []fs.FileInfo                { return nil }
+func (f linksOf) Links(e inbox.Entry) [][]didcrypt.PartLink { return f(e) }
+func (linksOf) SavedFiles(inbox.Entry) []fs.FileInfo        { return nil }
 
-var noLinks = linksOf(func(inbox.Entry) ([][]didcrypt.PartLink, bool) { return nil, true })
+var noLinks = linksOf(func(inbox.Entry) [][]didcrypt.PartLink { return nil })

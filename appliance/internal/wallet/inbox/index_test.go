@@ -28,10 +28,10 @@ func TestNoShardOutlastsADeletion(t *testing.T) {
 	keep()
 	in.Prune()
 	wantShard("at first", true)
-	_, err = in.Delete(t.Context(), seen, linksOf(func(inbox.Entry) ([][]didcrypt.PartLink, bool) {
+	_, err = in.Delete(t.Context(), seen, linksOf(func(inbox.Entry) [][]didcrypt.PartLink {
 		wantShard("before the envelope goes", false)
 		keep()
-		return nil, true
+		return nil
 	}))
 	if err != nil {
 		t.Fatal(err)

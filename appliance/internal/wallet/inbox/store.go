@@ -26,7 +26,7 @@ func (in Inbox) Store() *Store {
 }
 
 // Store is a pickup.Store that saves envelopes as new entries. It gives each a file, with the time at which it arrived at
-// the relay. It saves a part as a loose part instead, and a repeat for SortOutRepeats. It is not safe for concurrent use.
+// the relay. It saves a part as a loose part instead. It is not safe for concurrent use.
 type Store struct {
 	// Guard runs each write to the inbox, or refuses it with an error.
 	Guard func(write func() error) error
@@ -39,9 +39,7 @@ type Store struct {
 	shown   record          // as it was at the first message
 	added   map[string]bool // ids; nil before the first message
 	claimed claimedIDs      // as it was at the last part
-	repeats keptRepeats     // as it was at the last batch
 	parts   map[string]bool // the ids of the parts that have come
-	folders map[string]bool // those other than new/ for which an envelope has come
 	used    bool
 	batch   batch
 	written int       // files since the last Sync
@@ -108,7 +106,7 @@ func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
 		return e, false, nil
 	}
 	folder, arrival := s.inbox.path(newFolder), s.arrival
-	isPart, mayRepeat := didcrypt.MarksOf(strings.NewReader(m.Envelope))
+	isPart := didcrypt.IsPart(strings.NewReader(m.Envelope))
 	if isPart {
 		s.parts[e.ID] = true
 		if err := s.claimed.update(s.inbox); err != nil || s.claimed.has[e.ID] {
@@ -120,10 +118,6 @@ func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
 			return e, false, nil
 		}
 		folder, arrival = s.inbox.PartsFolder(), func(client.Message) time.Time { return time.Now() }
-		s.folders[folder] = true
-	} else if mayRepeat {
-		folder = s.inbox.path(repeatsFolder)
-		s.folders[folder] = true
 	}
 	s.unsure = true // also if another process has written the file
 	if stat, err := os.Lstat(filepath.Join(folder, e.ID)); err == nil && stat.Mode().IsRegular() && stat.Size() == int64(len(m.Envelope)) {
@@ -167,10 +161,9 @@ func (s *Store) Sync() error {
 }
 
 func (s *Store) writeBatch() error {
-	s.divertOriginals()
 	err := owned.MakeFolder(s.inbox.path(newFolder))
-	for folder := range s.folders {
-		err = cmp.Or(err, owned.MakeFolder(folder))
+	if err == nil && slices.ContainsFunc(s.batch, func(p pending) bool { return s.parts[p.id] }) {
+		err = owned.MakeFolder(s.inbox.PartsFolder())
 	}
 	if err == nil {
 		s.written += len(s.batch)
@@ -181,23 +174,10 @@ func (s *Store) writeBatch() error {
 	return err
 }
 
-// divertOriginals leaves to SortOutRepeats each envelope of the batch that a kept repeat has named. It runs just before the
-// write, because another relay may bring that repeat during this pickup.
-func (s *Store) divertOriginals() {
-	s.repeats.update(s.inbox)
-	fresh := s.inbox.path(newFolder)
-	for i := range s.batch {
-		if p := &s.batch[i]; p.folder == fresh && s.repeats.ids[p.id] != nil {
-			p.folder = s.inbox.path(repeatsFolder)
-			s.folders[p.folder] = true
-		}
-	}
-}
-
 // syncNames makes the names of the saved envelopes durable.
 func (s *Store) syncNames() error {
-	for folder := range s.folders {
-		if err := paths.SyncFolder(folder); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if len(s.parts) > 0 {
+		if err := paths.SyncFolder(s.inbox.PartsFolder()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
@@ -214,7 +194,7 @@ func (s *Store) begin() error {
 	if err != nil {
 		return err
 	}
-	s.shown, s.added, s.parts, s.folders = recorded, map[string]bool{}, map[string]bool{}, map[string]bool{}
+	s.shown, s.added, s.parts = recorded, map[string]bool{}, map[string]bool{}
 	return nil
 }
 

@@ -44,7 +44,7 @@ func (in Inbox) UnreadIDs() map[string]bool { return withSuffix(in.path(unopened
 func (in Inbox) HasNew() bool {
 	waiting, _ := in.waiting() // a folder that cannot be read has nothing to show
 	marks, _ := in.retryMarks()
-	return len(waiting) > 0 || len(marks) > 0 || in.HasRepeats()
+	return len(waiting) > 0 || len(marks) > 0
 }
 
 // Unopened returns the entries in seen/ that have the mark Retry, by their numbers. It removes that mark of deleted messages.

@@ -105,13 +105,11 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 	for left := len(addresses); left > 0; {
 		left = awaitFetches(done, left)
 		if err == nil && ctx.Err() == nil {
-			c.withInbox(c.sortOutRepeats) // gather tries again, and warns
 			err = c.withInbox(show)
 		}
 	}
 	running.Wait()
 	if err == nil && c.fetchLeftParts(ctx, relays, errs) && ctx.Err() == nil {
-		c.withInbox(c.sortOutRepeats)
 		err = c.withInbox(show)
 	}
 	if errors.Join(errs...) != nil {

@@ -44,7 +44,7 @@ func OpenMailbox(ctx context.Context, f FetchFlags) (*Mailbox, error) {
 	c := newCollector(ctx, a)
 	m := &Mailbox{c: c, opener: c.opener(), rotations: newRotations(ctx, f, c.directory)}
 	m.opener.InMemory = true
-	a.withInbox(a.sortOutRepeats) // the command fetch may have saved some; Fetch warns of the error
+	a.withInbox(folder.Convert)
 	return m, nil
 }
 

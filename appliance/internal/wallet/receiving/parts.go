@@ -68,9 +68,6 @@ func (g *gatherer) gather(ctx context.Context, drained time.Time) {
 }
 
 func (g *gatherer) sortLoose(ctx context.Context, drained time.Time) error {
-	if err := g.sortOutRepeats(); err != nil {
-		return err
-	}
 	loose, err := g.inbox.Loose()
 	if len(loose) > 0 && g.files.Changed(g.inbox.Folders()...) {
 		loose, err = g.offer(ctx, loose, g.inbox.Incomplete, nil)
@@ -184,14 +181,6 @@ func (g *gatherer) offer(ctx context.Context, loose inbox.LooseParts, seen func(
 func (a account) offlineOpener() *letter.Opener {
 	book, _ := a.flags.ReadBook() // the display warns of the error
 	return wallet.OfflineOpener(a.owner, a.inbox, book)
-}
-
-// sortOutRepeats must run between a fetch and the showing of its mail, and as late as it can: another relay may have the originals.
-func (a account) sortOutRepeats() error {
-	if !a.inbox.HasRepeats() {
-		return nil
-	}
-	return a.offlineOpener().SortOutRepeats()
 }
 
 func (g *gatherer) claimAll(ctx context.Context, opener *letter.Opener, seen func() ([]inbox.Entry, error)) error {

@@ -76,6 +76,7 @@ func (r Reading) Show(ctx context.Context, screen Screen) error {
 	if err != nil {
 		return err
 	}
+	folder.Convert()
 	folder.SortOutParts()
 	if r.With != "" {
 		return r.showConversation(ctx, owner, folder, screen)
