@@ -51,7 +51,7 @@ func TestReleasedMessageThatLacksAPartHasNoFile(t *testing.T) {
 	})
 }
 
-// By parts-searched, only the mark of the message makes read look for its part.
+// Only the mark of the message makes read look for its part.
 func TestReleasedMessageGetsItsLatePart(t *testing.T) {
 	forReleasesWith(t, "parts.tar.gz", func(t *testing.T, h releasedHome) {
 		relay := h.serveParts(t)

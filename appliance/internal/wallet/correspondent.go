@@ -62,13 +62,17 @@ func CheckSocks(socks string) error {
 	return nil
 }
 
-// Inbox returns the folder with the mail of the identity.
+// Inbox returns the folder with the mail of the identity. The path is also valid with the error for a later version.
 func (f CorrespondentFlags) Inbox() (inbox.Inbox, error) {
-	if f.Mail != "" {
-		return inbox.Inbox(f.Mail), nil
+	folder := inbox.Inbox(f.Mail)
+	if f.Mail == "" {
+		file, err := IdentityFile(f.Identity)
+		if err != nil {
+			return "", err
+		}
+		folder = inbox.Inbox(MailOf(file))
 	}
-	file, err := IdentityFile(f.Identity)
-	return inbox.Inbox(MailOf(file)), err
+	return folder, folder.CheckVersion()
 }
 
 // MailOf returns the default folder for the mail of an identity file.

@@ -149,6 +149,7 @@ func TestReadJoinsTheRawPartsThatAnOlderReleaseHasKept(t *testing.T) {
 			os.RemoveAll(path)
 		}
 	}
+	os.Remove(filepath.Join(mail, "version"))
 	s.ann.readsFiles(t, "raw", video)
 	s.ann.reads(t, "")
 }

@@ -1,17 +1,13 @@
 package inbox
 
 import (
-	"bufio"
-	"cmp"
 	"errors"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/contentid"
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
@@ -35,8 +31,8 @@ type Claims struct {
 
 	inbox   Inbox
 	claimed claimedIDs
-	// messages has the entries as they were at the first search. Only an older release adds a part to them.
-	messages partSet
+	// numbered has the parts that an older release has shown as messages. Only Convert sets it.
+	numbered partSet
 }
 
 // Claims returns the Claims for one pass over some letters.
@@ -51,9 +47,6 @@ func (c *Claims) Claim(letter Entry, files [][]didcrypt.PartLink) (places [][]st
 	in, ids := c.inbox, idsOf(files)
 	held := in.heldBy(letter)
 	lacking := idsWithout(ids, held)
-	if err := in.checkForRaw(letter, ids, held); err != nil {
-		return placesOf(ids, held), err
-	}
 	if letter.IsNew() || in.Has(letter, incomplete) { // a crash or a full disk may have cut the last claim short
 		if err := c.claimed.add(in, held); err != nil {
 			return placesOf(ids, held), err
@@ -73,9 +66,6 @@ func (c *Claims) Claim(letter Entry, files [][]didcrypt.PartLink) (places [][]st
 	}
 	held = in.heldBy(letter) // another process may have claimed some for the same letter
 	lacking = idsWithout(ids, held)
-	if len(held) > 0 {
-		in.Mark(letter, checked) // the next Claim tries again
-	}
 	if c.Lacks != nil {
 		for id := range lacking {
 			c.Lacks(letter, id)
@@ -89,18 +79,13 @@ func (c *Claims) Claim(letter Entry, files [][]didcrypt.PartLink) (places [][]st
 	return placesOf(ids, held), err
 }
 
-// Incomplete returns the entries that were shown, and may lack parts: those that did at their last Claim, and those after
-// NoteSearched, which an older release may have shown.
+// Incomplete returns the entries that were shown, and lacked parts at their last Claim.
 func (in Inbox) Incomplete() ([]Entry, error) {
-	lacks, searched := withSuffix(in.path(unopenedFolder), partsSuffix), in.readCount(searchedFile)
-	return in.SeenIf(func(e Entry) bool { return lacks[e.ID] || int64(e.Number) > searched })
-}
-
-// NoteSearched records that all letters up to a number have claimed their parts.
-func (in Inbox) NoteSearched(number int) {
-	if int64(number) > in.readCount(searchedFile) {
-		in.keepCount(searchedFile, int64(number))
+	lacks := withSuffix(in.path(unopenedFolder), partsSuffix)
+	if len(lacks) == 0 {
+		return nil, nil
 	}
+	return in.SeenIf(func(e Entry) bool { return lacks[e.ID] })
 }
 
 // withSuffix returns the names in a folder that have a suffix, without it.
@@ -188,19 +173,15 @@ func (in Inbox) heldBy(letter Entry) partSet {
 	return held
 }
 
-// unclaimed returns those of the wanted parts that no letter has claimed. It also looks among the messages, where older
-// releases put parts. An envelope there counts only with the header of a part, so that no letter can take other mail.
+// unclaimed returns those of the wanted parts that no letter has claimed.
 func (c *Claims) unclaimed(wanted map[string]bool) (partSet, error) {
-	if err := c.listMessages(); err != nil {
-		return nil, err
-	}
 	found, err := c.inbox.looseAmong(wanted)
 	if err != nil {
 		return nil, err
 	}
 	for id := range wanted {
-		if c.messages.has(id) && isPart(c.messages[id]) {
-			found[id] = c.messages[id]
+		if c.numbered.has(id) {
+			found[id] = c.numbered[id]
 		}
 	}
 	if len(found) == 0 {
@@ -211,28 +192,6 @@ func (c *Claims) unclaimed(wanted map[string]bool) (partSet, error) {
 	}
 	maps.DeleteFunc(found, func(id string, _ Entry) bool { return c.claimed.has[id] })
 	return found, nil
-}
-
-// listMessages reads the names of the entries, unless it has done so before.
-func (c *Claims) listMessages() error {
-	if c.messages != nil {
-		return nil
-	}
-	messages := partSet{}
-	_, errNew := c.inbox.waitingIf(func(e Entry) bool {
-		messages[e.ID] = Entry{ID: e.ID, Path: c.inbox.path(newFolder, e.ID)}
-		return false
-	})
-	_, errSeen := c.inbox.SeenIf(func(e Entry) bool {
-		e.Path = c.inbox.path(seenFolder, e.seenName())
-		messages[e.ID] = e
-		return false
-	})
-	if err := cmp.Or(errNew, errSeen); err != nil {
-		return err
-	}
-	c.messages = messages
-	return nil
 }
 
 // looseAmong returns the loose parts that have one of the ids.
@@ -254,18 +213,6 @@ func (in Inbox) looseAmong(ids map[string]bool) (partSet, error) {
 	return found, nil
 }
 
-// isPart reports whether the file of an entry has the header of a part.
-func isPart(e Entry) bool { return hasHeader(e, didcrypt.IsPart) }
-
-func hasHeader(e Entry, matches func(envelope io.Reader) bool) bool {
-	f, err := durable.OpenFile(e.Path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // the flag saves package os four system calls
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	return matches(bufio.NewReader(f))
-}
-
 // take moves parts into the folder of a letter, and remembers them.
 func (c *Claims) take(letter Entry, parts partSet) error {
 	if len(parts) == 0 {
@@ -275,12 +222,7 @@ func (c *Claims) take(letter Entry, parts partSet) error {
 	if err := owned.MakeFolder(folder); err != nil {
 		return err
 	}
-	hasNumber := func(e Entry) bool { return parts[e.ID].Number > 0 }
-	if slices.ContainsFunc(slices.Collect(maps.Values(parts)), hasNumber) {
-		if err := c.inbox.recordDurably(hasNumber); err != nil { // the number stays used
-			return err
-		}
-	}
+	c.inbox.Mark(letter, checked) // a failure costs what a loss does
 	for _, part := range parts {
 		err := durable.Rename(part.Path, filepath.Join(folder, filepath.Base(part.Path)))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // another process may have claimed it

@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
@@ -17,8 +18,6 @@ const (
 	partsFolder = "parts"
 	// reportedFile has the size of the loose parts that the owner knows of, in bytes.
 	reportedFile = "parts-reported"
-	// searchedFile has the number up to which each letter that lacks parts has a mark.
-	searchedFile = "parts-searched"
 )
 
 // LooseParts are the parts that no letter has claimed, oldest first.
@@ -85,23 +84,6 @@ func (in Inbox) RemoveLoose(parts LooseParts) (removed LooseParts, err error) {
 	return removed, err
 }
 
-// SortOutParts calls SortOutPart for each new entry.
-func (in Inbox) SortOutParts() {
-	fresh, _ := in.waiting() // ShowNew reports the error
-	for _, e := range fresh {
-		in.SortOutPart(e)
-	}
-}
-
-// SortOutPart makes a new entry a loose part if it is a part that an older release has saved. It reports whether it has done so.
-func (in Inbox) SortOutPart(e Entry) bool {
-	if !isPart(e) || owned.MakeFolder(in.PartsFolder()) != nil {
-		return false
-	}
-	os.Chtimes(e.Path, time.Now(), time.Now()) // after a failure, the week counts from its arrival at the relay
-	return durable.Rename(e.Path, in.path(partsFolder, e.ID)) == nil
-}
-
 // ReportedBytes returns the size that KeepReportedBytes has saved, or 0.
 func (in Inbox) ReportedBytes() int64 { return in.readCount(reportedFile) }
 
@@ -111,11 +93,11 @@ func (in Inbox) KeepReportedBytes(bytes int64) { in.keepCount(reportedFile, byte
 // readCount returns the number in a file, or 0 if that is missing or damaged.
 func (in Inbox) readCount(name string) int64 {
 	text, _ := os.ReadFile(in.path(name))
-	count, _ := strconv.ParseInt(string(text), 10, 64)
+	count, _ := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
 	return count
 }
 
-// keepCount saves a number in a file, if it can. A failure only repeats a search or a notice.
+// keepCount saves a number in a file, if it can. A failure only repeats a conversion or a notice.
 func (in Inbox) keepCount(name string, count int64) {
 	if count == 0 {
 		owned.RemoveAll(in.path(name))

@@ -56,8 +56,8 @@ const (
 	// message still claims its parts when it is opened, and before a loose part is removed.
 	incomplete Mark = unopenedFolder + "/*" + partsSuffix
 
-	// checked means that a release that takes raw parts has seen the parts of a message. Claim alone sets it, and it stays. If
-	// it is lost, the message may be printed once more.
+	// checked means that a release that takes raw parts has seen the parts of a message. Claim sets it, and it stays. Without
+	// it, release 13 and Convert have the message printed once more.
 	checked Mark = sendersFolder + "/*" + partsSuffix + "/checked"
 )
 

@@ -161,7 +161,7 @@ func (s *Store) Sync() error {
 }
 
 func (s *Store) writeBatch() error {
-	err := owned.MakeFolder(s.inbox.path(newFolder))
+	err := s.inbox.create()
 	if err == nil && slices.ContainsFunc(s.batch, func(p pending) bool { return s.parts[p.id] }) {
 		err = owned.MakeFolder(s.inbox.PartsFolder())
 	}
@@ -191,7 +191,7 @@ func (s *Store) begin() error {
 	}
 	removeAbandoned(s.inbox.path(newFolder), time.Now())
 	recorded, err := s.inbox.recorded()
-	if err != nil {
+	if err := cmp.Or(s.inbox.CheckVersion(), err); err != nil {
 		return err
 	}
 	s.shown, s.added, s.parts = recorded, map[string]bool{}, map[string]bool{}

@@ -11,7 +11,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdmail/holdmail/appliance/client/identity"
+	"github.com/holdmail/holdmail/appliance/internal/base/contentid"
+	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/receiving"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
 
@@ -100,10 +104,16 @@ func TestDeletingAnUnopenedMessageLeavesNoPart(t *testing.T) {
 }
 
 func TestAPartThatAnOlderReleaseHasSavedGetsNoRow(t *testing.T) {
-	o := newOwner(t)
-	parts, attachment := wallettest.InParts(t, o.DID(), "a.jpg", []byte(photo), 100)
-	part := o.save(parts[0])
-	must(t, os.Rename(filepath.Join(o.mail.PartsFolder(), part), filepath.Join(string(o.mail), "new", part)))
+	var attachment didcrypt.Attachment
+	o := newOwner(t, func(f *receiving.FetchFlags) {
+		owner, err := identity.Open(f.Identity)
+		must(t, err)
+		var parts []string
+		parts, attachment = wallettest.InParts(t, owner.DID(), "a.jpg", []byte(photo), 100)
+		fresh := filepath.Join(wallet.MailOf(f.Identity), "new")
+		must(t, os.MkdirAll(fresh, 0o700))
+		must(t, os.WriteFile(filepath.Join(fresh, contentid.Of(attachment.Parts()[0].Digest)), []byte(parts[0]), 0o600))
+	})
 	id := o.get(anonymous, "look", withAttachment(attachment))
 	want(t, "list", o.list(""), "look*")
 	want(t, "problem", o.open(id).Files[0].Problem, "")

@@ -27,9 +27,7 @@ type deletion struct {
 	saved map[string][]fs.FileInfo // by the id of the entry
 }
 
-func (d deletion) Links(e inbox.Entry) [][]didcrypt.PartLink {
-	return linksIn(d.skim(e).opened.Message.Attachments) // the parts of a letter that does not open expire as loose parts
-}
+func (d deletion) Links(e inbox.Entry) [][]didcrypt.PartLink { return d.linksOf(e) }
 
 func (d deletion) SavedFiles(e inbox.Entry) []fs.FileInfo {
 	if saved, ok := d.saved[e.ID]; ok {

@@ -1,6 +1,7 @@
 package letter
 
 import (
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -104,6 +105,18 @@ func linksIn(attachments []didcrypt.Attachment) (files [][]didcrypt.PartLink) {
 		}
 	}
 	return files
+}
+
+// linksOf is linksIn for an entry. The parts of a letter that does not open expire as loose parts.
+func (o *Opener) linksOf(e inbox.Entry) [][]didcrypt.PartLink {
+	return linksIn(o.skim(e).opened.Message.Attachments)
+}
+
+// Convert is Inbox.Convert. A failure is only a warning, because the owner must be able to read and delete on a full disk.
+func (o *Opener) Convert(ctx context.Context, warn func(format string, args ...any)) {
+	if err := o.Inbox.Convert(ctx, o.linksOf); err != nil && ctx.Err() == nil {
+		warn("some mail that an older release has saved in %s may be missing or incomplete until the folder can be converted: %v", o.Inbox, err)
+	}
 }
 
 // PartsIn returns the ids of the parts that the envelope of an entry links to. An envelope that does not open has none.

@@ -96,6 +96,11 @@ func (a account) opener() letter.Opener {
 	return letter.Opener{Inbox: a.inbox, Secrets: wallet.SecretsOf(a.owner), MaxBytes: int64(a.flags.MaxAnswer), OfArchive: a.flags.Archive}
 }
 
+// convert converts the inbox if an older release has written it. If the identity is replaced, the next step reports that.
+func (a account) convert(ctx context.Context) {
+	a.withInbox(func() error { a.offlineOpener().Convert(ctx, a.Notify.Warn); return nil })
+}
+
 // oldIdentities returns the identities that were set aside for the owner.
 func (a account) oldIdentities() []wallet.OldIdentity {
 	if a.file == "" {

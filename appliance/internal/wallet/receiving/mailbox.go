@@ -44,7 +44,7 @@ func OpenMailbox(ctx context.Context, f FetchFlags) (*Mailbox, error) {
 	c := newCollector(ctx, a)
 	m := &Mailbox{c: c, opener: c.opener(), rotations: newRotations(ctx, f, c.directory)}
 	m.opener.InMemory = true
-	a.withInbox(folder.Convert)
+	a.convert(ctx)
 	return m, nil
 }
 
@@ -186,10 +186,7 @@ func (m *Mailbox) openWith(open func(inbox.Entry) (letter.Letter, error), e inbo
 		}
 		return party, err
 	}
-	l, _ = open(e)                                                    // MarkRead tries again to save the sender's keys, and reports the error
-	if l.New && len(l.Attachments) == 1 && m.c.inbox.SortOutPart(e) { // a look at each new entry would delay the first list
-		l, _ = open(e) // the entry is gone
-	}
+	l, _ = open(e) // MarkRead tries again to save the sender's keys, and reports the error
 	if c, ok := m.opener.Contacts.ByFormer(l.From); ok && l.Proved {
 		l.Former, l.AfterChange = c.Name, l.New || m.c.inbox.Has(e, inbox.Former)
 	}

@@ -189,13 +189,7 @@ func (g *gatherer) claimAll(ctx context.Context, opener *letter.Opener, seen fun
 		return err
 	}
 	earlier, err := seen() // a letter that has moved meanwhile is in this list
-	if err := cmp.Or(err, g.claim(ctx, opener, earlier)); err != nil {
-		return err
-	}
-	if len(earlier) > 0 {
-		g.inbox.NoteSearched(earlier[len(earlier)-1].Number)
-	}
-	return nil
+	return cmp.Or(err, g.claim(ctx, opener, earlier))
 }
 
 // claim lets each of the letters claim, unless it is known to have no parts.

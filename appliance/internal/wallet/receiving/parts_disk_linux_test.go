@@ -4,9 +4,12 @@ package receiving
 
 import (
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdmail/holdmail/storage/durable"
 
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 	"github.com/holdmail/holdmail/storage/disktest"
@@ -118,4 +121,24 @@ func TestAFileThatIsCompletedOnAFullDiskIsPrintedAgain(t *testing.T) {
 	wallettest.Printed(t, func() error { (&gatherer{account: r.account(t)}).gather(t.Context(), time.Time{}); return nil })
 	resize("2m")
 	r.wantFiles(t, "--after 1", "#1 "+scan)
+}
+
+func TestAFolderThatIsNotConvertedIsReadAndDeletedOnAFullDisk(t *testing.T) {
+	r := newReader(t)
+	r.onDisk("1m")
+	parts, file := r.upload()
+	r.saveAsMessages(1, r.text("first"), parts[0], parts[1], parts[2], r.letterWith(file))
+	waiting := r.text("waiting")
+	r.put("repeats/"+r.idOf(waiting), []byte(waiting))
+	filler := filepath.Join(r.mail(), "filler")
+	if err := os.WriteFile(filler, make([]byte, 1<<20), 0o600); !durable.IsFull(err) {
+		t.Fatalf("got %v, want a full disk", err)
+	}
+	stdout, said := r.read(t, "1")
+	wallettest.WantSaid(t, stdout, "| first")
+	wallettest.WantSaid(t, said, "until the folder can be converted")
+	r.delete(t, 1)
+	must(t, os.Remove(filler))
+	r.wantFiles(t, "", "#6 #5 "+scan)
+	r.wantNames(t, "version", 1)
 }

@@ -59,6 +59,7 @@ func (r *reader) idOf(envelope string) string {
 
 // saveAsMessages saves envelopes as releases without parts do, and numbers them from first on unless that is 0.
 func (r *reader) saveAsMessages(first int, envelopes ...string) {
+	r.goBack()
 	for i, envelope := range envelopes {
 		id := r.idOf(envelope)
 		if first == 0 {
@@ -133,9 +134,11 @@ func (r *reader) wantEmpty(t *testing.T) {
 
 func (r *reader) delete(t *testing.T, numbers ...wallet.Number) {
 	t.Helper()
-	entries, err := wallet.MailFlags{}.Numbered(inbox.Inbox(r.mail()), numbers...)
+	opener := wallet.OfflineOpener(r.Identity, inbox.Inbox(r.mail()), contacts.Book{})
+	opener.Convert(t.Context(), t.Logf)
+	entries, err := wallet.MailFlags{}.Numbered(opener.Inbox, numbers...)
 	must(t, err)
-	_, err = wallet.OfflineOpener(r.Identity, inbox.Inbox(r.mail()), contacts.Book{}).Delete(t.Context(), entries)
+	_, err = opener.Delete(t.Context(), entries)
 	must(t, err)
 }
 
@@ -431,8 +434,9 @@ func TestEveryLetterClaimsBeforeARemoval(t *testing.T) {
 	r := newReader(t)
 	parts, file := r.upload()
 	r.useRelays(relayWith(t))
-	r.saveAsMessages(1, r.letterWith(file))
-	inbox.Inbox(r.mail()).NoteSearched(1) // and its mark is lost
+	r.save(r.letterWith(file))
+	r.read(t, "")
+	must(t, os.Remove(r.files("unopened/*.parts")[0])) // as a crash may do
 	r.save(parts...)
 	r.age()
 	stdout, said := r.fetch(t, "--json")

@@ -76,8 +76,7 @@ func (r Reading) Show(ctx context.Context, screen Screen) error {
 	if err != nil {
 		return err
 	}
-	folder.Convert()
-	folder.SortOutParts()
+	newAccount(r.FetchFlags, owner, folder).convert(ctx)
 	if r.With != "" {
 		return r.showConversation(ctx, owner, folder, screen)
 	}
@@ -90,10 +89,7 @@ func (r Reading) Show(ctx context.Context, screen Screen) error {
 	d := r.newDisplay(ctx, c, screen, earlier)
 	defer d.finish(ctx)
 	if len(r.Numbers) == 0 {
-		if err := c.withInbox(func() error {
-			d.markUnjoined()
-			return d.saveUnsaved(ctx, folder.UnsavedIDs(), r.Notify.Warn)
-		}); err != nil {
+		if err := c.withInbox(func() error { return d.saveUnsaved(ctx, folder.UnsavedIDs(), r.Notify.Warn) }); err != nil {
 			return err
 		}
 	}

@@ -9,18 +9,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
 )
 
-// markUnjoined makes the passes of this read print the messages whose files an older release could not join.
-func (d *display) markUnjoined() {
-	entries, _ := d.inbox.Unchecked() // the passes report the error
-	if len(entries) == 0 {
-		return
-	}
-	opener := d.openerWith(d.senders.asker(0))
-	for _, e := range entries {
-		opener.Claim(e) // after a failure, the next read tries again
-	}
-}
-
 // minSavePause is the shortest time between two tries of --follow to save files.
 const minSavePause = 10 * time.Second
 

@@ -78,6 +78,7 @@ func (d Delete) Run(ctx context.Context) error {
 	end := time.Now().Add(-time.Duration(d.OlderThan))
 	book, _ := d.ReadBook() // a message that needs a contact's keys then does not open
 	opener := wallet.OfflineOpener(owner, folder, book)
+	opener.Convert(ctx, notice.Func(notice.Print).Warn)
 	var entries []inbox.Entry
 	var own []string
 	if d.name() != "" {
