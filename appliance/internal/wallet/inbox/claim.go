@@ -20,6 +20,9 @@ import (
 // senders/, so that each release's Delete removes it.
 const partsSuffix = ".parts"
 
+// claimedFile lists the ids of all parts that letters have claimed. A copy of one is not saved, and belongs to no letter.
+const claimedFile = "claimed"
+
 // maxSingleLookups is the number of links up to which looking for each is cheaper than listing the loose parts.
 const maxSingleLookups = 1000
 
@@ -29,8 +32,7 @@ type Claims struct {
 	// Lacks, unless it is nil, is called for each part that a letter still lacks after Claim.
 	Lacks func(letter Entry, part string)
 
-	inbox   Inbox
-	claimed claimedIDs
+	inbox Inbox
 	// numbered has the parts that an older release has shown as messages. Only Convert sets it.
 	numbered partSet
 }
@@ -48,7 +50,7 @@ func (c *Claims) Claim(letter Entry, files [][]didcrypt.PartLink) (places [][]st
 	held := in.heldBy(letter)
 	lacking := idsWithout(ids, held)
 	if letter.IsNew() || in.Has(letter, incomplete) { // a crash or a full disk may have cut the last claim short
-		if err := c.claimed.add(in, held); err != nil {
+		if err := in.noteClaimed(held); err != nil {
 			return placesOf(ids, held), err
 		}
 	}
@@ -184,13 +186,11 @@ func (c *Claims) unclaimed(wanted map[string]bool) (partSet, error) {
 			found[id] = c.numbered[id]
 		}
 	}
-	if len(found) == 0 {
-		return nil, nil
-	}
-	if err := c.claimed.update(c.inbox); err != nil {
+	isClaimed, err := c.inbox.Claimed(slices.Collect(maps.Keys(found)))
+	if err != nil {
 		return nil, err
 	}
-	maps.DeleteFunc(found, func(id string, _ Entry) bool { return c.claimed.has[id] })
+	maps.DeleteFunc(found, func(id string, _ Entry) bool { return isClaimed(id) })
 	return found, nil
 }
 
@@ -232,5 +232,23 @@ func (c *Claims) take(letter Entry, parts partSet) error {
 	if err := paths.SyncFolder(folder); err != nil {
 		return err
 	}
-	return c.claimed.add(c.inbox, parts)
+	return c.inbox.noteClaimed(parts)
+}
+
+func (in Inbox) claimed() idLog { return idLog(in.path(claimedFile)) }
+
+// Claimed returns a function that reports whether a letter, even a deleted one, has claimed one of these parts.
+func (in Inbox) Claimed(ids []string) (isClaimed func(id string) bool, err error) {
+	claimed, err := in.claimed().find(ids...)
+	return func(id string) bool { return has(claimed, id) }, err
+}
+
+// noteClaimed durably adds to claimedFile the parts that it lacks.
+func (in Inbox) noteClaimed(parts partSet) error {
+	ids := slices.Collect(maps.Keys(parts))
+	isClaimed, err := in.Claimed(ids)
+	if ids = slices.DeleteFunc(ids, isClaimed); err != nil || len(ids) == 0 {
+		return err
+	}
+	return in.claimed().add([]byte("\n"+strings.Join(ids, "\n")), true)
 }

@@ -55,6 +55,8 @@ func (in Inbox) hasHadMail() bool {
 // Convert brings the folder of an older release up to date, and sets its version last. Each step can be repeated, also by
 // two processes at once. After an error the folder can be used, and the next call goes on. links is like Letters.Links.
 func (in Inbox) Convert(ctx context.Context, links func(Entry) [][]didcrypt.PartLink) error {
+	in.shown().reindex() // an older release adds lines without it
+	in.claimed().reindex()
 	errRepeats := in.adoptRepeats() // whatever the version says, because release 13 may have run since
 	if in.readCount(versionFile) >= version {
 		return errRepeats

@@ -43,11 +43,7 @@ func (in Inbox) Delete(ctx context.Context, entries []Entry, letters Letters) (d
 		return 0, err
 	}
 	defer folder.Close()
-	ids := make([]string, len(entries))
-	for i, e := range entries {
-		ids[i] = e.ID
-	}
-	err = in.Unindex(ids, func() (err error) {
+	err = in.Unindex(entryIDs(entries), func() (err error) {
 		deleted, err = in.delete(ctx, entries, letters)
 		return err
 	})
@@ -89,7 +85,7 @@ func (in Inbox) delete(ctx context.Context, entries []Entry, letters Letters) (d
 	for id := range parts {
 		gone[id] = true
 	}
-	return deleted, cmp.Or(err, context.Cause(ctx), in.syncNames(), in.removeTraces(gone), claims.claimed.add(in, parts))
+	return deleted, cmp.Or(err, context.Cause(ctx), in.syncNames(), in.removeTraces(gone), in.noteClaimed(parts))
 }
 
 // remember numbers the chosen entries that are new, and records all chosen entries durably.
@@ -179,7 +175,6 @@ func (in Inbox) recordDurably(isChosen func(Entry) bool) error {
 
 // removeTraces removes the late copies, the marks, the summaries and the senders' keys of the envelopes with these ids.
 func (in Inbox) removeTraces(ids map[string]bool) (err error) {
-	const idLength = 36
 	for _, folder := range []string{newFolder, partsFolder, unopenedFolder, formerFolder, sendersFolder} {
 		files, _ := os.ReadDir(in.path(folder)) // most inboxes lack some of them
 		for _, f := range files {

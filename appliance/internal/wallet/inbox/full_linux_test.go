@@ -49,7 +49,7 @@ func TestDeleteWorksOnAFullDisk(t *testing.T) {
 				t.Fatalf("Delete = %d, %v; want %d", deleted, err, tt.deleted)
 			}
 			free()
-			if highest, err := in.Highest(); highest != tt.highest || err != nil {
+			if highest, err := in.Highest(0); highest != tt.highest || err != nil {
 				t.Errorf("Highest = %d, %v; want %d", highest, err, tt.highest)
 			}
 			save(t, in, envelopes[kept:]...)

@@ -73,6 +73,14 @@ func OneOf(entries []Entry) func(Entry) bool {
 	return func(e Entry) bool { return ids[e.ID] }
 }
 
+func entryIDs(entries []Entry) []string {
+	ids := make([]string, len(entries))
+	for i, e := range entries {
+		ids[i] = e.ID
+	}
+	return ids
+}
+
 // Seen returns the entries that were shown, by their numbers. It writes nothing.
 func (in Inbox) Seen() ([]Entry, error) { return in.SeenIf(func(Entry) bool { return true }) }
 
@@ -85,10 +93,10 @@ func (in Inbox) SeenIf(wanted func(Entry) bool) ([]Entry, error) {
 	if len(entries) == 0 {
 		return nil, err
 	}
-	recorded, _ := in.recorded() // without it, each entry has the time of its file
+	recorded, _ := in.recorded(entries...) // without it, each entry has the time of its file
 	for i, e := range entries {
 		entries[i].SeenAt = e.Path
-		if arrived, err := time.Parse(time.RFC3339Nano, recorded.lines[e.ID].arrived); err == nil {
+		if arrived, err := time.Parse(time.RFC3339Nano, recorded[e.ID]); err == nil {
 			entries[i].Arrived = arrived
 		}
 	}
@@ -155,8 +163,8 @@ func (in Inbox) NewIf(wanted func(Entry) bool) ([]Entry, error) {
 	if err != nil || len(entries) == 0 {
 		return nil, err
 	}
-	recorded, err := in.recorded()
-	return slices.DeleteFunc(entries, func(e Entry) bool { return recorded.has(e.ID) }), err
+	recorded, err := in.recorded(entries...)
+	return slices.DeleteFunc(entries, func(e Entry) bool { return has(recorded, e.ID) }), err
 }
 
 // seenName returns the name of the entry's file in seen/.
@@ -201,14 +209,15 @@ func (in Inbox) number(ctx context.Context, waiting []Entry, show func(Entry) er
 	if err := owned.MakeFolder(in.path(seenFolder)); err != nil {
 		return nil, err
 	}
-	known, moved, err := in.history()
-	if err != nil {
+	own, moved, errHistory := in.history()
+	recorded, err := in.recorded(waiting...)
+	if err := cmp.Or(errHistory, err); err != nil {
 		return nil, err
 	}
-	siblings := in.Siblings()
-	highest, next := max(known.highest, highestOf(siblings)), 0
+	siblings, isUnrecorded := in.Siblings(), OneOf(moved)
+	highest, next := max(own, highestOf(siblings)), 0
 	for _, e := range waiting {
-		if known.has(e.ID) { // a copy, or it was fetched again before its acknowledgement
+		if has(recorded, e.ID) || isUnrecorded(e) { // a copy, or it was fetched again before its acknowledgement
 			err = durable.Remove(e.Path)
 		} else {
 			if next <= highest {

@@ -27,6 +27,14 @@ type Left struct {
 	Parts []LeftPart `json:"parts"` // in the order of the relay
 }
 
+// IDs returns the id of each part.
+func (l Left) IDs() (ids []string) {
+	for _, p := range l.Parts {
+		ids = append(ids, p.ID)
+	}
+	return ids
+}
+
 // LeftPart is a part that this computer has downloaded, and has not removed from the relay. The inbox may lack it.
 type LeftPart struct {
 	ID       string    `json:"id"`
@@ -63,13 +71,6 @@ func (in Inbox) KeepLeft(mailbox string, left Left) error {
 
 // IsLoose reports whether the inbox has a part that no letter has claimed.
 func (in Inbox) IsLoose(id string) bool { return paths.IsTaken(in.path(partsFolder, id)) }
-
-// Claimed returns the ids of all parts that letters have claimed, also of deleted ones.
-func (in Inbox) Claimed() (map[string]bool, error) {
-	var claimed claimedIDs
-	err := claimed.update(in)
-	return claimed.has, err
-}
 
 // Take returns those of the parts that are loose. They may then be removed from their relay: they are on the disk, and
 // no Drop removes them.

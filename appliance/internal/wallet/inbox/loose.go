@@ -52,12 +52,12 @@ func (in Inbox) Loose() (parts LooseParts, err error) {
 	if err != nil || len(entries) == 0 {
 		return nil, err
 	}
-	var claimed claimedIDs
-	if err := claimed.update(in); err != nil {
+	isClaimed, err := in.Claimed(entryIDs(entries))
+	if err != nil {
 		return nil, err
 	}
 	for _, e := range entries {
-		if claimed.has[e.ID] {
+		if isClaimed(e.ID) {
 			owned.RemoveAll(e.Path) // the next call tries again
 		} else {
 			parts = append(parts, LoosePart{e.ID, e.Arrived, e.bytes})

@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
-	"strings"
+	"slices"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 )
 
@@ -19,82 +17,66 @@ import (
 // written it. Such a release ignores the time.
 const recordFile = "shown"
 
-// record is the content of recordFile. The files of its entries may be gone.
-type record struct {
-	lines   map[string]recordLine // by the id of the entry
-	highest int                   // number
+func (in Inbox) shown() idLog { return idLog(in.path(recordFile)) }
+
+// recorded returns the time of arrival, which may be missing or cut off, of each of the entries that recordFile has.
+func (in Inbox) recorded(entries ...Entry) (map[string]string, error) {
+	return in.shown().find(entryIDs(entries)...)
 }
 
-type recordLine struct {
-	number  int
-	arrived string // may be missing or cut off
+// history returns the highest number that an entry has ever had, and the entries of seen/ that a killed read has not recorded.
+func (in Inbox) history() (highest int, unrecorded []Entry, err error) {
+	var seen []Entry
+	_, errSeen := in.SeenIf(func(e Entry) bool { seen, highest = append(seen, e), max(highest, e.Number); return false })
+	recorded, errFind := in.recorded(seen...)
+	ofRecord, errHighest := in.shown().highest()
+	err = cmp.Or(errSeen, errFind, errHighest)
+	if seen = slices.DeleteFunc(seen, func(e Entry) bool { return has(recorded, e.ID) }); err == nil && len(seen) > 0 {
+		unrecorded, err = in.SeenIf(OneOf(seen))
+	}
+	return max(highest, ofRecord), unrecorded, err
 }
 
-func (r record) has(id string) bool {
-	_, ok := r.lines[id]
+// has reports whether the result of a search in a log has an id.
+func has(found map[string]string, id string) bool {
+	_, ok := found[id]
 	return ok
 }
 
-// recorded reads recordFile, which may be missing.
-func (in Inbox) recorded() (record, error) {
-	saved, err := os.ReadFile(in.path(recordFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		err = nil
-	}
-	text := string(saved)
-	r := record{lines: make(map[string]recordLine, strings.Count(text, "\n"))}
-	for line := range strings.Lines(text) {
-		name, arrived, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if e, ok := parseSeen(name); ok {
-			r.lines[e.ID], r.highest = recordLine{e.Number, arrived}, max(r.highest, e.Number)
-		}
-	}
-	return r, err
-}
-
-// history is like recorded, and includes the entries of seen/ that a killed read has not recorded. It also returns those.
-func (in Inbox) history() (r record, unrecorded []Entry, err error) {
-	r, err = in.recorded()
-	if err != nil {
-		return r, nil, err
-	}
-	unrecorded, err = in.SeenIf(func(e Entry) bool {
-		r.highest = max(r.highest, e.Number)
-		return !r.has(e.ID)
-	})
-	for _, e := range unrecorded {
-		r.lines[e.ID] = recordLine{number: e.Number}
-	}
-	return r, unrecorded, err
-}
-
-// IDs returns the id of each entry that was ever shown, by its number.
+// IDs returns the id of each entry that was ever shown, by its number. Its cost grows with what was deleted.
 func (in Inbox) IDs() (map[int]string, error) {
-	r, _, err := in.history()
-	ids := make(map[int]string, len(r.lines))
-	for id, line := range r.lines {
-		ids[line.number] = id
-	}
-	return ids, err
+	ids := map[int]string{}
+	_, errSeen := in.SeenIf(func(e Entry) bool { ids[e.Number] = e.ID; return false })
+	return ids, cmp.Or(errSeen, in.shown().read(func(r logReader) error {
+		return r.scan(0, r.size, func(name, _ []byte, _ int64) {
+			if e, ok := parseSeen(string(name)); ok {
+				ids[e.Number] = e.ID
+			}
+		})
+	}))
 }
 
-// Highest returns the highest number that an entry has ever had, or 0. The entries of the siblings count too, unless one
-// has had a number of this inbox: the numbers of the two are then not one sequence.
-func (in Inbox) Highest() (int, error) {
+// Highest returns the highest number that an entry has ever had, or 0. Unless that is at least wanted, the entries of the
+// siblings count too. They do not if one has had a number of this inbox: the numbers of the two are then not one sequence.
+func (in Inbox) Highest(wanted int) (int, error) {
 	own, _, err := in.history()
-	highest := own.highest
-	for _, sibling := range in.Siblings() {
+	if err != nil || own >= wanted {
+		return own, err
+	}
+	siblings := in.Siblings()
+	if own == 0 { // the usual state after a move
+		return highestOf(siblings), nil
+	}
+	ownIDs, err := in.IDs()
+	for _, sibling := range siblings {
 		ids, _ := sibling.IDs() // nobody has seen a number in a folder that cannot be read
-		for _, line := range own.lines {
-			if _, shared := ids[line.number]; shared {
-				return own.highest, err
+		for number := range ids {
+			if ownIDs[number] != "" {
+				return own, err
 			}
 		}
-		for number := range ids {
-			highest = max(highest, number)
-		}
 	}
-	return highest, err
+	return max(own, highestOf(siblings)), err
 }
 
 // record adds entries of seen/ to recordFile. It first makes their move durable: one
@@ -104,15 +86,10 @@ func (in Inbox) record(entries []Entry) error {
 		return err
 	}
 	var lines []byte
-	for _, e := range entries { // a full disk may have cut the line before
+	for _, e := range entries {
 		lines = fmt.Appendf(lines, "\n%s %s", filepath.Base(e.SeenAt), e.Arrived.UTC().Format(time.RFC3339Nano))
 	}
-	f, err := owned.OpenFile(in.path(recordFile), os.O_WRONLY|os.O_APPEND)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(lines)
-	return cmp.Or(err, f.Close())
+	return in.shown().add(lines, false)
 }
 
 // syncNames makes the name of each entry durable, in seen/ or in new/.

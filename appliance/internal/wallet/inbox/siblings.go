@@ -48,8 +48,8 @@ func (in Inbox) Siblings() []Inbox {
 // highestOf returns the highest number that an entry of a sibling has ever had, as far as they can be read.
 func highestOf(siblings []Inbox) (highest int) {
 	for _, sibling := range siblings {
-		r, _, _ := sibling.history()
-		highest = max(highest, r.highest)
+		number, _, _ := sibling.history()
+		highest = max(highest, number)
 	}
 	return highest
 }

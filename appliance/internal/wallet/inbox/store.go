@@ -36,9 +36,7 @@ type Store struct {
 	TakesMessage func(Entry, client.Message) bool
 
 	inbox   Inbox
-	shown   record          // as it was at the first message
 	added   map[string]bool // ids; nil before the first message
-	claimed claimedIDs      // as it was at the last part
 	parts   map[string]bool // the ids of the parts that have come
 	used    bool
 	batch   batch
@@ -82,7 +80,7 @@ func (s *Store) IsPart(e Entry) bool { return s.parts[e.ID] }
 
 // WasDeleted reports whether an entry of Add is known to be the copy of a message that the owner has deleted.
 func (s *Store) WasDeleted(e Entry) bool {
-	if !s.shown.has(e.ID) {
+	if recorded, _ := s.inbox.recorded(e); len(recorded) == 0 { // Add has reported the error
 		return false
 	}
 	kept, err := s.inbox.SeenIf(OneOf([]Entry{e}))
@@ -102,14 +100,14 @@ func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
 		return Entry{}, false, err
 	}
 	e.ID = idOf(m.Envelope)
-	if s.shown.has(e.ID) || s.added[e.ID] {
-		return e, false, nil
+	if recorded, err := s.inbox.recorded(e); err != nil || len(recorded) > 0 || s.added[e.ID] {
+		return e, false, err
 	}
 	folder, arrival := s.inbox.path(newFolder), s.arrival
 	isPart := didcrypt.IsPart(strings.NewReader(m.Envelope))
 	if isPart {
 		s.parts[e.ID] = true
-		if err := s.claimed.update(s.inbox); err != nil || s.claimed.has[e.ID] {
+		if claimed, err := s.inbox.claimed().find(e.ID); err != nil || len(claimed) > 0 {
 			return e, false, err
 		}
 		if s.inbox.IsLoose(e.ID) {
@@ -189,12 +187,11 @@ func (s *Store) begin() error {
 	if s.added != nil {
 		return nil
 	}
-	removeAbandoned(s.inbox.path(newFolder), time.Now())
-	recorded, err := s.inbox.recorded()
-	if err := cmp.Or(s.inbox.CheckVersion(), err); err != nil {
+	if err := s.inbox.CheckVersion(); err != nil {
 		return err
 	}
-	s.shown, s.added, s.parts = recorded, map[string]bool{}, map[string]bool{}
+	removeAbandoned(s.inbox.path(newFolder), time.Now())
+	s.added, s.parts = map[string]bool{}, map[string]bool{}
 	return nil
 }
 

@@ -17,7 +17,7 @@ type sequence struct {
 
 // checkAfter returns an error for a number that no message has had, after which a script would miss the next messages.
 func checkAfter(folder inbox.Inbox, after int) error {
-	highest, err := folder.Highest()
+	highest, err := folder.Highest(after)
 	if err == nil && after > highest {
 		return fmt.Errorf("--after: no message in %s has had the number %d; the highest is %d", folder, after, highest)
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
@@ -476,4 +477,27 @@ func TestOnlyOldPartsAndThoseAtARelayGoBeyondTheirRoom(t *testing.T) {
 			t.Errorf("%s: %d old and %d excess parts, want %d and %d", tt.name, old, excess, tt.old, tt.excess)
 		}
 	}
+}
+
+func TestDeletedMailStaysAwayOnceItsLinesAreIndexed(t *testing.T) {
+	r := newReader(t)
+	parts, file := r.upload()
+	mail := append(parts, r.letterWith(file))
+	r.save(mail...)
+	r.read(t, "")
+	r.delete(t, 1)
+	for name, format := range map[string]string{"claimed": "\n%[2]s", "shown": "\n%06d-%s"} {
+		lines, err := os.ReadFile(r.files(name)[0])
+		must(t, err)
+		for number := 2; number <= 2000; number++ {
+			lines = fmt.Appendf(lines, format, number, uuid.NewV4())
+		}
+		r.put(name, lines)
+	}
+	stdout, _ := r.fetch(t, "--json --archive"+relayWith(t, mail...))
+	wallettest.WantSaid(t, stdout, "")
+	r.wantEmpty(t)
+	r.wantNames(t, "*.index", 2)
+	r.get(nil, "next")
+	r.wantFiles(t, "", "#2001")
 }

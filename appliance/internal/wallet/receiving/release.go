@@ -116,7 +116,7 @@ func (v *visit) looseAmong(parts []inbox.LeftPart) []inbox.LeftPart {
 
 // due returns the parts that letters have claimed, and the others that must not wait for their letter.
 func (v *visit) due() (claimed, due []inbox.LeftPart, err error) {
-	isClaimed, err := v.inbox.Claimed()
+	isClaimed, err := v.inbox.Claimed(v.left.IDs())
 	if err != nil {
 		return nil, nil, err
 	}
@@ -124,7 +124,7 @@ func (v *visit) due() (claimed, due []inbox.LeftPart, err error) {
 	for _, p := range v.left.Parts {
 		switch {
 		case v.held[p.ID], p.IsDeclined:
-		case isClaimed[p.ID]:
+		case isClaimed(p.ID):
 			claimed = append(claimed, p)
 		default:
 			waiting = append(waiting, p)

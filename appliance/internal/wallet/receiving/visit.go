@@ -193,8 +193,8 @@ func (v *visit) holds(e inbox.Entry, envelope string) bool {
 	}
 	v.sorter.Sync() // the pickup reports the error
 	lacking := slices.DeleteFunc(slices.Clone(ids), v.inbox.IsLoose)
-	isClaimed, _ := v.inbox.Claimed() // release reports the error
-	if !slices.ContainsFunc(lacking, func(id string) bool { return !isClaimed[id] }) || v.sorter.store.WasDeleted(e) {
+	isClaimed, _ := v.inbox.Claimed(lacking) // release reports the error
+	if len(slices.DeleteFunc(lacking, isClaimed)) == 0 || v.sorter.store.WasDeleted(e) {
 		return false
 	}
 	for _, id := range ids {
@@ -215,10 +215,10 @@ func (v *visit) review(ctx context.Context, isFull bool) (hasFreed bool) {
 	}
 	atRelay := map[string]bool{}
 	v.lacking = map[string]claimant{}
-	isClaimed, _ := v.inbox.Claimed() // release reports the error
+	isClaimed, _ := v.inbox.Claimed(v.left.IDs()) // release reports the error
 	for _, p := range v.left.Parts {
 		atRelay[p.ID] = atRelay[p.ID] || v.seen[p.RelayID]
-		if !p.IsDeclined && !isClaimed[p.ID] && !v.isLoose(p) {
+		if !p.IsDeclined && !isClaimed(p.ID) && !v.isLoose(p) {
 			v.lacking[p.ID] = claimant{}
 		}
 	}
