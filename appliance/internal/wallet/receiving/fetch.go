@@ -115,7 +115,7 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 	if errors.Join(errs...) != nil {
 		drained = time.Time{}
 	}
-	c.gatherer.gather(ctx, drained)
+	c.gatherer.gather(ctx, drained, 0)
 	for i := range errs {
 		errs[i] = c.inbox.WithLooseParts(errs[i]) // gather may have removed some
 	}
@@ -160,7 +160,7 @@ func (c collector) sourceAt(relay *client.Client) string {
 }
 
 // collectOffline is the part of collect that needs no relay. The command fetch may have saved parts.
-func (c collector) collectOffline(ctx context.Context) { c.gatherer.gather(ctx, time.Time{}) }
+func (c collector) collectOffline(ctx context.Context) { c.gatherer.gather(ctx, time.Time{}, 0) }
 
 // warnOfEmptyArchive warns if the successful fetches of --archive have found nothing.
 func (c collector) warnOfEmptyArchive() {

@@ -31,6 +31,8 @@ const (
 	quickCalls = 40
 	// lossesInterval is the time between two calls that also ask for losses, which cost the relay a read.
 	lossesInterval = 5 * time.Minute
+	// uploadSilence is how long --follow says nothing of loose parts, because it sees those of each photo before their message.
+	uploadSilence = 2 * time.Minute
 	// fileInterval is the time between two looks of --follow at the identity file.
 	fileInterval = 2 * time.Second
 )
@@ -91,7 +93,7 @@ func (c collector) followList(ctx context.Context, isDue func() bool, show func(
 				return next, err
 			}
 		case <-fetched:
-			c.gatherer.gather(ctx, drained.oldest())
+			c.gatherer.gather(ctx, drained.oldest(), uploadSilence)
 		}
 		if !isDue() {
 			continue

@@ -49,16 +49,16 @@ type gatherer struct {
 }
 
 // gather lets the letters claim the loose parts. Unless the read is offline, it then removes the parts that have waited too
-// long, and reports the rest. drained is a time at which all relays had no further mail, or zero. A
-// failure is only a warning.
-func (g *gatherer) gather(ctx context.Context, drained time.Time) {
+// long, and reports the rest once one of them is older than silence. drained is a time at which all relays had no further mail,
+// or zero. A failure is only a warning.
+func (g *gatherer) gather(ctx context.Context, drained time.Time, silence time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	defer g.tellOfDeclined()
 	if g.flags.Archive || g.flags.Keep || g.hasFixedRelays() { // the letter may be where this read does not take it from
 		drained = time.Time{}
 	}
-	err := g.withInbox(func() error { return g.sortLoose(ctx, drained) })
+	err := g.withInbox(func() error { return g.sortLoose(ctx, drained, silence) })
 	if err != nil && !g.hasWarned && ctx.Err() == nil && !errors.Is(err, errReplaced) {
 		g.Notify.Warn("the parts of files in %s stay as they are: %v", g.inbox.PartsFolder(), err)
 	}
@@ -67,7 +67,7 @@ func (g *gatherer) gather(ctx context.Context, drained time.Time) {
 	}
 }
 
-func (g *gatherer) sortLoose(ctx context.Context, drained time.Time) error {
+func (g *gatherer) sortLoose(ctx context.Context, drained time.Time, silence time.Duration) error {
 	loose, err := g.inbox.Loose()
 	if len(loose) > 0 && g.files.Changed(g.inbox.Folders()...) {
 		loose, err = g.offer(ctx, loose, g.inbox.Incomplete, nil)
@@ -82,7 +82,9 @@ func (g *gatherer) sortLoose(ctx context.Context, drained time.Time) error {
 	}
 	old := countOld(loose, drained, g.roomFor(loose))
 	_, err = g.removeOld(loose[:old])
-	g.tellOfLoose(g.inbox.Awaited(loose[old:]))
+	if awaited := g.inbox.Awaited(loose[old:]); len(awaited) == 0 || time.Since(awaited[0].Saved).Abs() >= silence {
+		g.tellOfLoose(awaited)
+	}
 	return err
 }
 

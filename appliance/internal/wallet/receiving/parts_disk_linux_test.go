@@ -118,7 +118,7 @@ func TestAFileThatIsCompletedOnAFullDiskIsPrintedAgain(t *testing.T) {
 	r.read(t, "")
 	r.save(parts[1:]...)
 	disktest.Fill(t, r.mail())
-	wallettest.Printed(t, func() error { (&gatherer{account: r.account(t)}).gather(t.Context(), time.Time{}); return nil })
+	wallettest.Printed(t, func() error { (&gatherer{account: r.account(t)}).gather(t.Context(), time.Time{}, 0); return nil })
 	resize("2m")
 	r.wantFiles(t, "--after 1", "#1 "+scan)
 }

@@ -412,6 +412,18 @@ func TestLoosePartsAreReportedOnceAndRemovedAfterAWeek(t *testing.T) {
 	r.wantFiles(t, "", "#1 "+scan)
 }
 
+func TestFollowReportsOnlyAnUploadThatTakesLong(t *testing.T) {
+	r := newReader(t)
+	parts, _ := r.upload()
+	r.save(parts...)
+	g := &gatherer{account: r.account(t)}
+	for _, want := range []int{0, 1} {
+		_, said := wallettest.Printed(t, func() error { g.gather(t.Context(), time.Time{}, time.Hour); return nil })
+		wantCount(t, said, "parts of files wait", want)
+		r.age()
+	}
+}
+
 func TestFollowRemovesOldParts(t *testing.T) {
 	r := newReader(t)
 	parts, _ := r.upload()
