@@ -70,13 +70,13 @@ func (g *gatherer) gather(ctx context.Context, drained time.Time, silence time.D
 func (g *gatherer) sortLoose(ctx context.Context, drained time.Time, silence time.Duration) error {
 	loose, err := g.inbox.Loose()
 	if len(loose) > 0 && g.files.Changed(g.inbox.Folders()...) {
-		loose, err = g.offer(ctx, loose, g.inbox.Incomplete, nil)
+		loose, err = g.letClaim(ctx, loose, g.inbox.Incomplete, nil)
 	}
 	if err != nil || g.flags.Offline {
 		return err
 	}
 	if countOld(loose, drained, g.roomFor(loose)) > 0 {
-		if loose, err = g.offer(ctx, loose, g.inbox.Seen, nil); err != nil {
+		if loose, err = g.letClaim(ctx, loose, g.inbox.Seen, nil); err != nil {
 			return err
 		}
 	}
@@ -100,7 +100,7 @@ func (g *gatherer) review(ctx context.Context, atRelay map[string]bool, lacking 
 			return err
 		}
 		if len(lacking) > 0 || g.files.Changed(g.inbox.Folders()...) {
-			loose, err = g.offer(ctx, loose, g.inbox.Incomplete, lacking)
+			loose, err = g.letClaim(ctx, loose, g.inbox.Incomplete, lacking)
 		}
 		if err != nil {
 			g.files.Reset()
@@ -119,7 +119,7 @@ func (g *gatherer) makeRoom(ctx context.Context, loose inbox.LooseParts, atRelay
 	var removed inbox.LooseParts
 	if countOld(loose, time.Time{}, room) > 0 {
 		var err error
-		if loose, err = g.offer(ctx, loose, g.inbox.Seen, nil); err == nil {
+		if loose, err = g.letClaim(ctx, loose, g.inbox.Seen, nil); err == nil {
 			old := countOld(loose, time.Time{}, room)
 			removed, _ = g.removeOld(loose[:old])
 			loose = loose[old:]
@@ -167,9 +167,9 @@ func (g *gatherer) lastRefusal(relay *client.Client) time.Time {
 	return last
 }
 
-// offer lets the new letters claim, and then the earlier ones that seen returns. It returns the parts that stay loose, also
+// letClaim lets the new letters claim, and then the earlier ones that seen returns. It returns the parts that stay loose, also
 // with an error. lacking is the argument of review, or nil.
-func (g *gatherer) offer(ctx context.Context, loose inbox.LooseParts, seen func() ([]inbox.Entry, error), lacking map[string]claimant) (inbox.LooseParts, error) {
+func (g *gatherer) letClaim(ctx context.Context, loose inbox.LooseParts, seen func() ([]inbox.Entry, error), lacking map[string]claimant) (inbox.LooseParts, error) {
 	opener := g.offlineOpener()
 	opener.Lacks = func(letter inbox.Entry, isOfContact bool, part string) {
 		if _, isAsked := lacking[part]; isAsked {

@@ -21,9 +21,9 @@ const (
 // errNoRoom means that a fetch has saved all mail, except for parts that a contact's letter lacks.
 var errNoRoom = errors.New("parts of a file stay at the relay, because there is no space left for them")
 
-// settle fetches the parts that letters lack and the declined messages, as far as they fit. It removes the parts that need
+// finishParts fetches the parts that letters lack and the declined messages, as far as they fit. It removes the parts that need
 // not stay at the relay.
-func (v *visit) settle(ctx context.Context) error {
+func (v *visit) finishParts(ctx context.Context) error {
 	if v.wanted = v.declinedThatFit(); len(v.wanted) > 0 {
 		if err := v.fetchMail(ctx, "", 0); err != nil {
 			return err

@@ -53,7 +53,7 @@ func (v *visit) run(ctx context.Context, mailbox string, from cursor, wait time.
 	switch {
 	case len(v.left.Parts) == 0:
 	case err == nil:
-		err = v.settle(ctx)
+		err = v.finishParts(ctx)
 	case v.room == 0 && !v.keepsAll():
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), takeTimeout)
 		defer cancel()
