@@ -94,5 +94,5 @@ func (c *copier) Sync() error {
 	if errNext := c.next.Sync(); errNext != nil || err == nil {
 		return errNext
 	}
-	return fmt.Errorf("mail stays at the relay, because it cannot be saved, and a terminal keeps nothing; --out names another folder: %w", c.folder.WithLooseParts(err))
+	return fmt.Errorf("mail stays at the relay, because it cannot be saved, and a terminal keeps nothing; --out names another folder: %w", c.folder.Loose().Explain(err))
 }

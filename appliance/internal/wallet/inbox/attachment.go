@@ -20,8 +20,14 @@ const (
 	maxNamesakes = 1000
 )
 
-// FilesOf returns the default folder for the attachments of an entry.
-func (in Inbox) FilesOf(e Entry) string { return in.path(filesFolder, strconv.Itoa(e.Number)) }
+// Files finds and removes the attachments that are saved in the inbox.
+type Files struct{ in Inbox }
+
+// Files returns the saved attachments of the inbox.
+func (in Inbox) Files() Files { return Files{in} }
+
+// Of returns the default folder for the attachments of an entry.
+func (s Files) Of(e Entry) string { return s.in.path(filesFolder, strconv.Itoa(e.Number)) }
 
 // Attachment is what a letter says of an attachment, without the content.
 type Attachment struct {

@@ -26,8 +26,7 @@ const claimedFile = "claimed"
 // maxSingleLookups is the number of links up to which looking for each is cheaper than listing the loose parts.
 const maxSingleLookups = 1000
 
-// Claims finds the parts of letters, in a time that depends on their links and not on the size of the inbox. It is not safe
-// for concurrent use.
+// Claims finds the parts of letters, in a time that depends on their links and not on the size of the inbox.
 type Claims struct {
 	// Lacks, unless it is nil, is called for each part that a letter still lacks after Claim.
 	Lacks func(letter Entry, part string)
@@ -37,7 +36,7 @@ type Claims struct {
 	numbered partSet
 }
 
-// Claims returns the Claims for one pass over some letters.
+// Claims returns new Claims for the inbox.
 func (in Inbox) Claims() *Claims { return &Claims{inbox: in} }
 
 // Claim moves the parts that a letter links to into its folder, and returns the path of each part that it has. files has
@@ -46,27 +45,27 @@ func (in Inbox) Claims() *Claims { return &Claims{inbox: in} }
 //
 // If the parts complete a file that may have been shown without them, the letter gets the mark Retry.
 func (c *Claims) Claim(letter Entry, files [][]didcrypt.PartLink) (places [][]string, err error) {
-	in, ids := c.inbox, idsOf(files)
-	held := in.heldBy(letter)
+	marks, ids := c.inbox.Marks(), idsOf(files)
+	held := c.heldBy(letter)
 	lacking := idsWithout(ids, held)
-	if letter.IsNew() || in.Has(letter, incomplete) { // a crash or a full disk may have cut the last claim short
-		if err := in.noteClaimed(held); err != nil {
+	if letter.IsNew() || marks.Has(letter, incomplete) { // a crash or a full disk may have cut the last claim short
+		if err := c.note(held); err != nil {
 			return placesOf(ids, held), err
 		}
 	}
 	if len(lacking) == 0 {
-		in.Unmark(letter, incomplete) // a mark that stays only costs a look
+		marks.Remove(letter, incomplete) // a mark that stays only costs a look
 		return placesOf(ids, held), nil
 	}
-	wasListed := !letter.IsNew() || in.Has(letter, incomplete)
+	wasListed := !letter.IsNew() || marks.Has(letter, incomplete)
 	found, err := c.unclaimed(lacking)
 	if len(found) > 0 && wasListed && completesFile(ids, held, found) {
-		err = in.MarkCompleted(letter) // this comes first, because a later claim would find nothing new
+		err = marks.SetCompleted(letter) // this comes first, because a later claim would find nothing new
 	}
 	if err == nil {
 		err = c.take(letter, found)
 	}
-	held = in.heldBy(letter) // another process may have claimed some for the same letter
+	held = c.heldBy(letter) // another process may have claimed some for the same letter
 	lacking = idsWithout(ids, held)
 	if c.Lacks != nil {
 		for id := range lacking {
@@ -74,20 +73,20 @@ func (c *Claims) Claim(letter Entry, files [][]didcrypt.PartLink) (places [][]st
 		}
 	}
 	if len(lacking) == 0 && err == nil {
-		in.Unmark(letter, incomplete)
+		marks.Remove(letter, incomplete)
 	} else {
-		in.Mark(letter, incomplete) // without it, the letter still claims before a part is removed
+		marks.Set(letter, incomplete) // without it, the letter still claims before a part is removed
 	}
 	return placesOf(ids, held), err
 }
 
 // Incomplete returns the entries that were shown, and lacked parts at their last Claim.
-func (in Inbox) Incomplete() ([]Entry, error) {
-	lacks := withSuffix(in.path(unopenedFolder), partsSuffix)
+func (c *Claims) Incomplete() ([]Entry, error) {
+	lacks := withSuffix(c.inbox.path(unopenedFolder), partsSuffix)
 	if len(lacks) == 0 {
 		return nil, nil
 	}
-	return in.SeenIf(func(e Entry) bool { return lacks[e.ID] })
+	return c.inbox.SeenIf(func(e Entry) bool { return lacks[e.ID] })
 }
 
 // withSuffix returns the names in a folder that have a suffix, without it.
@@ -155,12 +154,14 @@ func completesFile(ids [][]string, held, found partSet) bool {
 	})
 }
 
-// partsOf returns the folder for the parts of a letter.
-func (in Inbox) partsOf(letter Entry) string { return in.path(sendersFolder, letter.ID+partsSuffix) }
+// folderOf returns the folder for the parts of a letter.
+func (c *Claims) folderOf(letter Entry) string {
+	return c.inbox.path(sendersFolder, letter.ID+partsSuffix)
+}
 
 // heldBy returns the parts that a letter has claimed.
-func (in Inbox) heldBy(letter Entry) partSet {
-	held, folder := partSet{}, in.partsOf(letter)
+func (c *Claims) heldBy(letter Entry) partSet {
+	held, folder := partSet{}, c.folderOf(letter)
 	files, _ := os.ReadDir(folder) // a part that cannot be listed counts as missing
 	for _, f := range files {
 		e, hasNumber := parseSeen(f.Name())
@@ -177,7 +178,7 @@ func (in Inbox) heldBy(letter Entry) partSet {
 
 // unclaimed returns those of the wanted parts that no letter has claimed.
 func (c *Claims) unclaimed(wanted map[string]bool) (partSet, error) {
-	found, err := c.inbox.looseAmong(wanted)
+	found, err := c.inbox.Loose().among(wanted)
 	if err != nil {
 		return nil, err
 	}
@@ -186,7 +187,7 @@ func (c *Claims) unclaimed(wanted map[string]bool) (partSet, error) {
 			found[id] = c.numbered[id]
 		}
 	}
-	isClaimed, err := c.inbox.Claimed(slices.Collect(maps.Keys(found)))
+	isClaimed, err := c.Claimed(slices.Collect(maps.Keys(found)))
 	if err != nil {
 		return nil, err
 	}
@@ -194,18 +195,18 @@ func (c *Claims) unclaimed(wanted map[string]bool) (partSet, error) {
 	return found, nil
 }
 
-// looseAmong returns the loose parts that have one of the ids.
-func (in Inbox) looseAmong(ids map[string]bool) (partSet, error) {
+// among returns the loose parts that have one of the ids.
+func (l Loose) among(ids map[string]bool) (partSet, error) {
 	found := partSet{}
 	if len(ids) > maxSingleLookups {
-		loose, err := in.looseIf(func(e Entry) bool { return ids[e.ID] })
+		loose, err := l.listIf(func(e Entry) bool { return ids[e.ID] })
 		for _, e := range loose {
 			found[e.ID] = e
 		}
 		return found, err
 	}
 	for id := range ids {
-		path := in.path(partsFolder, id)
+		path := l.in.path(partsFolder, id)
 		if stat, err := os.Lstat(path); err == nil && stat.Mode().IsRegular() {
 			found[id] = Entry{ID: id, Path: path}
 		}
@@ -218,11 +219,11 @@ func (c *Claims) take(letter Entry, parts partSet) error {
 	if len(parts) == 0 {
 		return nil
 	}
-	folder := c.inbox.partsOf(letter)
+	folder := c.folderOf(letter)
 	if err := owned.MakeFolder(folder); err != nil {
 		return err
 	}
-	c.inbox.Mark(letter, checked) // a failure costs what a loss does
+	c.inbox.Marks().Set(letter, checked) // a failure costs what a loss does
 	for _, part := range parts {
 		err := durable.Rename(part.Path, filepath.Join(folder, filepath.Base(part.Path)))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // another process may have claimed it
@@ -232,23 +233,23 @@ func (c *Claims) take(letter Entry, parts partSet) error {
 	if err := paths.SyncFolder(folder); err != nil {
 		return err
 	}
-	return c.inbox.noteClaimed(parts)
+	return c.note(parts)
 }
 
-func (in Inbox) claimed() idLog { return idLog(in.path(claimedFile)) }
+func (c *Claims) log() idLog { return idLog(c.inbox.path(claimedFile)) }
 
 // Claimed returns a function that reports whether a letter, even a deleted one, has claimed one of these parts.
-func (in Inbox) Claimed(ids []string) (isClaimed func(id string) bool, err error) {
-	claimed, err := in.claimed().find(ids...)
+func (c *Claims) Claimed(ids []string) (isClaimed func(id string) bool, err error) {
+	claimed, err := c.log().find(ids...)
 	return func(id string) bool { return has(claimed, id) }, err
 }
 
-// noteClaimed durably adds to claimedFile the parts that it lacks.
-func (in Inbox) noteClaimed(parts partSet) error {
+// note durably adds to claimedFile the parts that it lacks.
+func (c *Claims) note(parts partSet) error {
 	ids := slices.Collect(maps.Keys(parts))
-	isClaimed, err := in.Claimed(ids)
+	isClaimed, err := c.Claimed(ids)
 	if ids = slices.DeleteFunc(ids, isClaimed); err != nil || len(ids) == 0 {
 		return err
 	}
-	return in.claimed().add([]byte("\n"+strings.Join(ids, "\n")), true)
+	return c.log().add([]byte("\n"+strings.Join(ids, "\n")), true)
 }

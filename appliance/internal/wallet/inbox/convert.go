@@ -55,9 +55,10 @@ func (in Inbox) hasHadMail() bool {
 // Convert brings the folder of an older release up to date, and sets its version last. Each step can be repeated, also by
 // two processes at once. After an error the folder can be used, and the next call goes on. links is like Letters.Links.
 func (in Inbox) Convert(ctx context.Context, links func(Entry) [][]didcrypt.PartLink) error {
-	in.shown().reindex() // an older release adds lines without it
-	in.claimed().reindex()
-	errRepeats := in.adoptRepeats() // whatever the version says, because release 13 may have run since
+	in.record().log().reindex() // an older release adds lines without it
+	in.Claims().log().reindex()
+	c := conversion{in}
+	errRepeats := c.adoptRepeats() // whatever the version says, because release 13 may have run since
 	if in.readCount(versionFile) >= version {
 		return errRepeats
 	}
@@ -67,7 +68,7 @@ func (in Inbox) Convert(ctx context.Context, links func(Entry) [][]didcrypt.Part
 	if !in.hasHadMail() { // create sets the version
 		return errRepeats
 	}
-	if err := cmp.Or(errRepeats, in.create(), in.sortOutParts(), in.claimOldParts(ctx, links), in.syncMarks()); err != nil {
+	if err := cmp.Or(errRepeats, in.create(), c.sortOutParts(), c.claimOldParts(ctx, links), in.Marks().sync()); err != nil {
 		return err
 	}
 	in.keepCount(versionFile, version)
@@ -75,14 +76,17 @@ func (in Inbox) Convert(ctx context.Context, links func(Entry) [][]didcrypt.Part
 	return nil
 }
 
+// conversion has the steps of Convert.
+type conversion struct{ in Inbox }
+
 // adoptRepeats makes new entries of the envelopes in repeatsFolder.
-func (in Inbox) adoptRepeats() error {
-	folder := in.path(repeatsFolder)
+func (c conversion) adoptRepeats() error {
+	folder := c.in.path(repeatsFolder)
 	if !paths.IsTaken(folder) {
 		return nil
 	}
-	repeats, err := in.list(repeatsFolder, func(name string) (Entry, bool) { return Entry{ID: name}, true })
-	if err := cmp.Or(err, in.moveTo(newFolder, repeats)); err != nil {
+	repeats, err := c.in.list(repeatsFolder, func(name string) (Entry, bool) { return Entry{ID: name}, true })
+	if err := cmp.Or(err, c.moveTo(newFolder, repeats)); err != nil {
 		return err
 	}
 	removeAbandoned(folder, time.Now())
@@ -91,54 +95,54 @@ func (in Inbox) adoptRepeats() error {
 }
 
 // sortOutParts makes loose parts of those that releases up to 10 have saved as new entries.
-func (in Inbox) sortOutParts() error {
-	fresh, err := in.waiting()
+func (c conversion) sortOutParts() error {
+	fresh, err := c.in.waiting()
 	parts := slices.DeleteFunc(fresh, func(e Entry) bool { return !isPart(e) })
 	for _, e := range parts {
 		os.Chtimes(e.Path, time.Now(), time.Now()) // after a failure, the week counts from its arrival at the relay
 	}
-	return cmp.Or(err, in.moveTo(partsFolder, parts))
+	return cmp.Or(err, c.moveTo(partsFolder, parts))
 }
 
 // moveTo durably moves the files of entries to a folder, as many as it can.
-func (in Inbox) moveTo(folder string, entries []Entry) error {
+func (c conversion) moveTo(folder string, entries []Entry) error {
 	if len(entries) == 0 {
 		return nil
 	}
-	err := owned.MakeFolder(in.path(folder))
+	err := owned.MakeFolder(c.in.path(folder))
 	for _, e := range entries {
-		failed := durable.Rename(e.Path, in.path(folder, e.ID))
+		failed := durable.Rename(e.Path, c.in.path(folder, e.ID))
 		if paths.IsTaken(e.Path) { // another process may have moved it
 			err = cmp.Or(err, failed)
 		}
 	}
-	return cmp.Or(err, paths.SyncFolder(in.path(folder)))
+	return cmp.Or(err, paths.SyncFolder(c.in.path(folder)))
 }
 
 // claimOldParts lets the messages claim that an older release has shown without joining their files. Releases up to 10 show
 // each part as a message. It opens no message unless the folder has such parts.
-func (in Inbox) claimOldParts(ctx context.Context, links func(Entry) [][]didcrypt.PartLink) error {
-	fresh, errNew := in.waiting()
-	seen, errSeen := in.Seen()
-	loose, errLoose := in.Loose()
+func (c conversion) claimOldParts(ctx context.Context, links func(Entry) [][]didcrypt.PartLink) error {
+	fresh, errNew := c.in.waiting()
+	seen, errSeen := c.in.Seen()
+	loose, errLoose := c.in.Loose().List()
 	if err := cmp.Or(errNew, errSeen, errLoose); err != nil {
 		return err
 	}
-	claims := Claims{inbox: in, numbered: partSet{}}
+	claims := Claims{inbox: c.in, numbered: partSet{}}
 	for _, e := range seen {
 		if isPart(e) {
 			claims.numbered[e.ID] = e
 		}
 	}
 	if len(claims.numbered) > 0 {
-		if err := in.recordDurably(func(Entry) bool { return true }); err != nil { // their numbers stay used
+		if err := c.in.record().addDurably(func(Entry) bool { return true }); err != nil { // their numbers stay used
 			return err
 		}
 	}
-	hasStrays, searched := len(loose)+len(claims.numbered) > 0, int(in.readCount(searchedFile))
+	hasStrays, searched := len(loose)+len(claims.numbered) > 0, int(c.in.readCount(searchedFile))
 	for _, e := range append(seen, fresh...) {
 		mayClaim := hasStrays && (e.IsNew() || e.Number > searched)
-		isUnchecked := paths.IsTaken(in.partsOf(e)) && !in.Has(e, checked)
+		isUnchecked := paths.IsTaken(c.in.Claims().folderOf(e)) && !c.in.Marks().Has(e, checked)
 		var err error
 		if mayClaim || isUnchecked {
 			err = claims.claimOld(e, links(e), isUnchecked)
@@ -154,15 +158,15 @@ func (in Inbox) claimOldParts(ctx context.Context, links func(Entry) [][]didcryp
 // damaged, so such a message gets the mark Retry.
 func (c *Claims) claimOld(e Entry, files [][]didcrypt.PartLink, isUnchecked bool) error {
 	if isUnchecked {
-		held := c.inbox.heldBy(e)
+		held := c.heldBy(e)
 		raw := maps.Clone(held)
 		maps.DeleteFunc(raw, func(_ string, part Entry) bool { return !hasHeader(part, didcrypt.IsRawPart) })
 		if !e.IsNew() && completesFile(idsOf(files), held, raw) {
-			if err := c.inbox.MarkCompleted(e); err != nil {
+			if err := c.inbox.Marks().SetCompleted(e); err != nil {
 				return err
 			}
 		}
-		if err := c.inbox.Mark(e, checked); err != nil {
+		if err := c.inbox.Marks().Set(e, checked); err != nil {
 			return err
 		}
 	}

@@ -24,7 +24,7 @@ var ErrNotDeleted = errors.New("nothing is deleted, because a read is still prin
 type Letters interface {
 	// Links returns the argument of Claim, or nil if the envelope does not open.
 	Links(Entry) [][]didcrypt.PartLink
-	// SavedFiles returns the plain files in FilesOf that were lately seen to be as they were saved.
+	// SavedFiles returns the plain files in Files.Of that were lately seen to be as they were saved.
 	SavedFiles(Entry) []fs.FileInfo
 }
 
@@ -44,30 +44,33 @@ func (in Inbox) Delete(ctx context.Context, entries []Entry, letters Letters) (d
 	}
 	defer folder.Close()
 	err = in.Unindex(entryIDs(entries), func() (err error) {
-		deleted, err = in.delete(ctx, entries, letters)
+		deleted, err = deletion{in}.run(ctx, entries, letters)
 		return err
 	})
 	return deleted, err
 }
 
-// delete is Delete for a caller that has the lock.
-func (in Inbox) delete(ctx context.Context, entries []Entry, letters Letters) (deleted int, err error) {
-	removeUnfinishedIn(in.path(filesFolder))
-	isChosen, gone, parts, claims := OneOf(entries), map[string]bool{}, partSet{}, in.Claims()
+// deletion has the steps of Delete.
+type deletion struct{ in Inbox }
+
+// run is Delete for a caller that has the lock.
+func (d deletion) run(ctx context.Context, entries []Entry, letters Letters) (deleted int, err error) {
+	removeUnfinishedIn(d.in.path(filesFolder))
+	isChosen, gone, parts, claims := OneOf(entries), map[string]bool{}, partSet{}, d.in.Claims()
 	removeFiles := func(e Entry) error {
-		if err := in.removeFilesOf(e, letters); err != nil {
+		if err := d.in.Files().remove(e, letters); err != nil {
 			return err
 		}
 		held, err := claims.partsOrLoose(e, letters.Links(e))
 		if err != nil {
 			return err
 		}
-		return in.removeParts(e, held, parts)
+		return d.removeParts(e, held, parts)
 	}
-	if err := in.rememberOrEmpty(isChosen, removeFiles); err != nil {
+	if err := d.rememberOrEmpty(isChosen, removeFiles); err != nil {
 		return 0, err
 	}
-	entries, err = in.SeenIf(isChosen)
+	entries, err = d.in.SeenIf(isChosen)
 	for _, e := range entries {
 		if ctx.Err() != nil {
 			break
@@ -85,31 +88,31 @@ func (in Inbox) delete(ctx context.Context, entries []Entry, letters Letters) (d
 	for id := range parts {
 		gone[id] = true
 	}
-	return deleted, cmp.Or(err, context.Cause(ctx), in.syncNames(), in.removeTraces(gone), in.noteClaimed(parts))
+	return deleted, cmp.Or(err, context.Cause(ctx), d.in.syncNames(), d.removeTraces(gone), claims.note(parts))
 }
 
 // remember numbers the chosen entries that are new, and records all chosen entries durably.
-func (in Inbox) remember(isChosen func(Entry) bool) error {
-	fresh, err := in.waitingIf(isChosen)
+func (d deletion) remember(isChosen func(Entry) bool) error {
+	fresh, err := d.in.waitingIf(isChosen)
 	if err != nil {
 		return err
 	}
 	if len(fresh) > 0 {
-		if _, err := in.number(context.Background(), fresh, func(Entry) error { return nil }); err != nil {
+		if _, err := d.in.number(context.Background(), fresh, func(Entry) error { return nil }); err != nil {
 			return err
 		}
 	}
-	return in.recordDurably(isChosen)
+	return d.in.record().addDurably(isChosen)
 }
 
 // rememberOrEmpty is like remember. On a full disk, it makes room by emptying the chosen envelopes, whose names keep the
 // numbers meanwhile. It calls removeFiles while an envelope still names its parts.
-func (in Inbox) rememberOrEmpty(isChosen func(Entry) bool, removeFiles func(Entry) error) error {
-	if err := in.remember(isChosen); !durable.IsFull(err) {
+func (d deletion) rememberOrEmpty(isChosen func(Entry) bool, removeFiles func(Entry) error) error {
+	if err := d.remember(isChosen); !durable.IsFull(err) {
 		return err
 	}
-	fresh, errNew := in.waitingIf(isChosen)
-	seen, errSeen := in.SeenIf(isChosen)
+	fresh, errNew := d.in.waitingIf(isChosen)
+	seen, errSeen := d.in.SeenIf(isChosen)
 	if err := cmp.Or(errNew, errSeen); err != nil {
 		return err
 	}
@@ -124,7 +127,7 @@ func (in Inbox) rememberOrEmpty(isChosen func(Entry) bool, removeFiles func(Entr
 		f.Close()
 		os.Chtimes(e.Path, e.Arrived, e.Arrived) // this only matters if the entry stays
 	}
-	if err := in.remember(isChosen); err != nil { // the free blocks may have gone to root's reserve
+	if err := d.remember(isChosen); err != nil { // the free blocks may have gone to root's reserve
 		return fmt.Errorf("the messages are emptied, but stay listed; make room on the disk, and delete them again: %w", err)
 	}
 	return nil
@@ -132,7 +135,7 @@ func (in Inbox) rememberOrEmpty(isChosen func(Entry) bool, removeFiles func(Entr
 
 // partsOrLoose returns the parts of a letter, and those that it could claim. It needs no free space.
 func (c *Claims) partsOrLoose(letter Entry, files [][]didcrypt.PartLink) (partSet, error) {
-	parts := c.inbox.heldBy(letter)
+	parts := c.heldBy(letter)
 	if len(files) == 0 {
 		return parts, nil
 	}
@@ -142,10 +145,10 @@ func (c *Claims) partsOrLoose(letter Entry, files [][]didcrypt.PartLink) (partSe
 }
 
 // removeParts removes parts of a letter and their folder, and adds them to removed.
-func (in Inbox) removeParts(letter Entry, parts, removed partSet) error {
+func (d deletion) removeParts(letter Entry, parts, removed partSet) error {
 	for id, part := range parts {
 		if part.Number > 0 {
-			if err := owned.RemoveAll(in.FilesOf(part)); err != nil {
+			if err := owned.RemoveAll(d.in.Files().Of(part)); err != nil {
 				return err
 			}
 		}
@@ -154,36 +157,36 @@ func (in Inbox) removeParts(letter Entry, parts, removed partSet) error {
 		}
 		removed[id] = part
 	}
-	return owned.RemoveAll(in.partsOf(letter))
+	return owned.RemoveAll(d.in.Claims().folderOf(letter))
 }
 
-// recordDurably returns nil once recordFile is on the disk, with the chosen entries of seen/.
-func (in Inbox) recordDurably(isChosen func(Entry) bool) error {
-	_, unrecorded, err := in.history()
+// addDurably returns nil once recordFile is on the disk, with the chosen entries of seen/.
+func (r record) addDurably(isChosen func(Entry) bool) error {
+	_, unrecorded, err := r.history()
 	if err != nil {
 		return err
 	}
-	if err := in.record(slices.DeleteFunc(unrecorded, func(e Entry) bool { return !isChosen(e) })); err != nil {
+	if err := r.add(slices.DeleteFunc(unrecorded, func(e Entry) bool { return !isChosen(e) })); err != nil {
 		return err
 	}
-	f, err := owned.OpenFile(in.path(recordFile), os.O_RDWR)
+	f, err := owned.OpenFile(r.in.path(recordFile), os.O_RDWR)
 	if err != nil {
 		return err
 	}
-	return cmp.Or(f.Sync(), f.Close(), paths.SyncFolder(string(in)))
+	return cmp.Or(f.Sync(), f.Close(), paths.SyncFolder(string(r.in)))
 }
 
 // removeTraces removes the late copies, the marks, the summaries and the senders' keys of the envelopes with these ids.
-func (in Inbox) removeTraces(ids map[string]bool) (err error) {
+func (d deletion) removeTraces(ids map[string]bool) (err error) {
 	for _, folder := range []string{newFolder, partsFolder, unopenedFolder, formerFolder, sendersFolder} {
-		files, _ := os.ReadDir(in.path(folder)) // most inboxes lack some of them
+		files, _ := os.ReadDir(d.in.path(folder)) // most inboxes lack some of them
 		for _, f := range files {
 			name := f.Name()
 			if folder == partsFolder { // a killed fetch leaves an unfinished copy of a part
 				name = strings.TrimPrefix(name, ".")
 			}
 			if ids[name[:min(len(name), idLength)]] {
-				err = cmp.Or(err, owned.RemoveAll(in.path(folder, f.Name())))
+				err = cmp.Or(err, owned.RemoveAll(d.in.path(folder, f.Name())))
 			}
 		}
 	}
@@ -204,7 +207,7 @@ func (in Inbox) Prune() {
 		return
 	}
 	for id := range orphans {
-		owned.RemoveAll(in.SummaryFile(Entry{ID: id}))
-		owned.RemoveAll(in.partsOf(Entry{ID: id}))
+		owned.RemoveAll(in.Caches().SummaryFile(Entry{ID: id}))
+		owned.RemoveAll(in.Claims().folderOf(Entry{ID: id}))
 	}
 }

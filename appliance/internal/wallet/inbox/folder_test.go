@@ -238,9 +238,9 @@ func (noLetters) SavedFiles(Entry) []fs.FileInfo    { return nil }
 func TestOnlyTheUsersFilesInAFolderOutlastItsLetter(t *testing.T) {
 	in := Inbox(t.TempDir())
 	f := folderOf(in, "a", zipOf(t, "a", "b/c", "b/d", "e/f", "empty/"))
-	parent := in.FilesOf(f.Letter)
+	parent := in.Files().Of(f.Letter)
 	wantSavedAs(t, f, parent, "v1.2 (a)")
-	wallettest.WantError(t, in.removeFilesOf(f.Letter, noLetters{}), "")
+	wallettest.WantError(t, in.Files().remove(f.Letter, noLetters{}), "")
 	wantBelow(t, in.path(filesFolder))
 
 	top := wantSavedAs(t, f, parent, "v1.2 (a)")
@@ -249,8 +249,8 @@ func TestOnlyTheUsersFilesInAFolderOutlastItsLetter(t *testing.T) {
 	}
 	wantSavedAs(t, f, parent, "v1.2 (a)-2")
 	for range 2 { // a second try has no inventory
-		wallettest.WantError(t, in.removeFilesOf(f.Letter, noLetters{}), "")
+		wallettest.WantError(t, in.Files().remove(f.Letter, noLetters{}), "")
 		wantBelow(t, parent, "attachment.txt", "v1.2 (a)", "v1.2 (a)/b", "v1.2 (a)/b/c", "v1.2 (a)/notes")
-		wallettest.WantError(t, os.RemoveAll(in.partsOf(f.Letter)), "")
+		wallettest.WantError(t, os.RemoveAll(in.Claims().folderOf(f.Letter)), "")
 	}
 }

@@ -95,7 +95,7 @@ func TestDeleteOnAFullDiskFindsThePartsBeforeItEmptiesTheirLetter(t *testing.T) 
 		}
 		return [][]didcrypt.PartLink{file.Parts()}
 	}))
-	loose, errLoose := in.Loose()
+	loose, errLoose := in.Loose().List()
 	if err := errors.Join(errNew, errDelete, errLoose); err != nil || len(loose) > 0 {
 		t.Errorf("%d parts are left, %v; want none", len(loose), err)
 	}

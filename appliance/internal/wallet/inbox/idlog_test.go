@@ -53,8 +53,8 @@ func TestALogFindsItsLinesWhateverBecomesOfItsIndex(t *testing.T) {
 		"a few more lines":  {func(lines, _ string) error { return idLog(lines).add(shownLines(1301, 1310), false) }, 1, 1310},
 		"without the index": {func(_, index string) error { return os.Remove(index) }, 1, 1300},
 		"a cut index":       {func(_, index string) error { return os.Truncate(index, 1000) }, 1, 1300},
-		"an earlier log": {func(lines, _ string) error { return os.WriteFile(lines, shownLines(1, 900), 0o600) }, 1, 900},
-		"another log":    {func(lines, _ string) error { return os.WriteFile(lines, shownLines(21, 1400), 0o600) }, 21, 1400},
+		"an earlier log":    {func(lines, _ string) error { return os.WriteFile(lines, shownLines(1, 900), 0o600) }, 1, 900},
+		"another log":       {func(lines, _ string) error { return os.WriteFile(lines, shownLines(21, 1400), 0o600) }, 21, 1400},
 		"a cut line, zeros": {func(lines, _ string) error {
 			damage := "\n009999-cut" + strings.Repeat("\x00", maxUnindexed)
 			return idLog(lines).add(append([]byte(damage), shownLines(1301, 1302)...), false)

@@ -6,6 +6,16 @@
 // All else that a later command must know of a message is a [Mark].
 //
 // An envelope whose header says that it is a part of a file is no entry. It waits in parts/ until a letter claims it.
+//
+// [Inbox] lists, numbers and deletes the entries. Each other job has its own type, which a method of Inbox returns:
+//
+//	Store      saves the envelopes of a fetch
+//	Marks      what a later command must know of an entry
+//	Loose      the parts without a letter
+//	Claims     the parts of each letter
+//	Files      the saved attachments
+//	Caches     the summaries and the search index
+//	Mailboxes  what is left at each relay, and what was lost there
 package inbox
 
 import (
@@ -93,7 +103,7 @@ func (in Inbox) SeenIf(wanted func(Entry) bool) ([]Entry, error) {
 	if len(entries) == 0 {
 		return nil, err
 	}
-	recorded, _ := in.recorded(entries...) // without it, each entry has the time of its file
+	recorded, _ := in.record().find(entries...) // without it, each entry has the time of its file
 	for i, e := range entries {
 		entries[i].SeenAt = e.Path
 		if arrived, err := time.Parse(time.RFC3339Nano, recorded[e.ID]); err == nil {
@@ -163,7 +173,7 @@ func (in Inbox) NewIf(wanted func(Entry) bool) ([]Entry, error) {
 	if err != nil || len(entries) == 0 {
 		return nil, err
 	}
-	recorded, err := in.recorded(entries...)
+	recorded, err := in.record().find(entries...)
 	return slices.DeleteFunc(entries, func(e Entry) bool { return has(recorded, e.ID) }), err
 }
 
@@ -200,7 +210,7 @@ func (in Inbox) showNew(ctx context.Context, show func(Entry) error) error {
 		return err
 	}
 	unrecorded, err := in.number(ctx, waiting, show)
-	return cmp.Or(err, in.syncMarks(), in.record(unrecorded))
+	return cmp.Or(err, in.Marks().sync(), in.record().add(unrecorded))
 }
 
 // number moves new entries to seen/, each once show has returned nil for it. It returns the entries of seen/ that are not
@@ -209,8 +219,8 @@ func (in Inbox) number(ctx context.Context, waiting []Entry, show func(Entry) er
 	if err := owned.MakeFolder(in.path(seenFolder)); err != nil {
 		return nil, err
 	}
-	own, moved, errHistory := in.history()
-	recorded, err := in.recorded(waiting...)
+	own, moved, errHistory := in.record().history()
+	recorded, err := in.record().find(waiting...)
 	if err := cmp.Or(errHistory, err); err != nil {
 		return nil, err
 	}
@@ -307,7 +317,7 @@ func (in Inbox) lock(ctx context.Context) (*pickup.Folder, error) {
 // Folders returns the folders in which a name changes when an entry or a part arrives, and when an entry is shown, or gets
 // or loses the mark Retry.
 func (in Inbox) Folders() []string {
-	return []string{in.path(newFolder), in.path(seenFolder), in.path(unopenedFolder), in.PartsFolder()}
+	return []string{in.path(newFolder), in.path(seenFolder), in.path(unopenedFolder), in.Loose().Folder()}
 }
 
 func (in Inbox) path(names ...string) string {

@@ -131,7 +131,7 @@ func TestDeleteRecordsWhatAKilledReadHasNot(t *testing.T) {
 	save(t, in, "a")
 	wantNew(t, in, "a", 0)
 	seen, err := in.Seen()
-	if err := cmp.Or(err, os.Remove(filepath.Join(string(in), "shown")), in.MarkUnopened(seen[0], "")); err != nil {
+	if err := cmp.Or(err, os.Remove(filepath.Join(string(in), "shown")), in.Marks().SetUnopened(seen[0], "")); err != nil {
 		t.Fatal(err)
 	}
 	if deleted, err := in.Delete(t.Context(), seen, noLinks); deleted != 1 || err != nil || in.HasNew() {

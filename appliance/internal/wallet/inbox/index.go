@@ -22,22 +22,22 @@ type Shard int
 // ShardOf returns the shard for the id of an entry, or for the name of a sent copy.
 func ShardOf(id string) Shard { return Shard(crc32.ChecksumIEEE([]byte(id)) % Shards) }
 
-func (in Inbox) indexFolder() string { return in.SummaryFile(Entry{ID: indexID}) }
+func (c Caches) indexFolder() string { return c.SummaryFile(Entry{ID: indexID}) }
 
 // ShardFile returns the path of a shard.
-func (in Inbox) ShardFile(s Shard) string {
-	return filepath.Join(in.indexFolder(), fmt.Sprintf("%02x", s))
+func (c Caches) ShardFile(s Shard) string {
+	return filepath.Join(c.indexFolder(), fmt.Sprintf("%02x", s))
 }
 
 // KeepShard is like KeepSummary for a shard that is made from the files in sources. Without sources, it removes the shard.
-func (in Inbox) KeepShard(s Shard, sealed []byte, sources []string) {
+func (c Caches) KeepShard(s Shard, sealed []byte, sources []string) {
 	if len(sources) == 0 {
-		owned.RemoveAll(in.ShardFile(s))
+		owned.RemoveAll(c.ShardFile(s))
 		return
 	}
-	owned.Mkdir(in.path(sendersFolder))
-	owned.Mkdir(in.indexFolder())
-	keepCache(in.ShardFile(s), sealed, sources...)
+	owned.Mkdir(c.in.path(sendersFolder))
+	owned.Mkdir(c.indexFolder())
+	keepCache(c.ShardFile(s), sealed, sources...)
 }
 
 // Unindex calls remove, which deletes the messages with these ids, and durably removes their shards. It needs no free space.
@@ -47,14 +47,14 @@ func (in Inbox) Unindex(ids []string, remove func() error) error {
 		shards[ShardOf(id)] = true
 	}
 	// The first removal makes room, and holds after a kill. The second finds the shards that a page has written meanwhile.
-	errBefore := in.removeShards(shards)
-	return cmp.Or(remove(), in.removeShards(shards), errBefore)
+	errBefore := in.Caches().removeShards(shards)
+	return cmp.Or(remove(), in.Caches().removeShards(shards), errBefore)
 }
 
-func (in Inbox) removeShards(shards map[Shard]bool) (err error) {
+func (c Caches) removeShards(shards map[Shard]bool) (err error) {
 	removed := false
 	for s := range shards {
-		if path := in.ShardFile(s); paths.Exists(path) {
+		if path := c.ShardFile(s); paths.Exists(path) {
 			removed = true
 			err = cmp.Or(err, owned.RemoveAll(path))
 		}
@@ -62,5 +62,5 @@ func (in Inbox) removeShards(shards map[Shard]bool) (err error) {
 	if !removed {
 		return nil
 	}
-	return cmp.Or(err, paths.SyncFolder(in.indexFolder()))
+	return cmp.Or(err, paths.SyncFolder(c.indexFolder()))
 }

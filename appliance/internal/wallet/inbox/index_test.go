@@ -18,10 +18,10 @@ func TestNoShardOutlastsADeletion(t *testing.T) {
 		t.Fatal(err)
 	}
 	shard := inbox.ShardOf(seen[0].ID)
-	keep := func() { in.KeepShard(shard, []byte("sealed"), []string{seen[0].Path}) }
+	keep := func() { in.Caches().KeepShard(shard, []byte("sealed"), []string{seen[0].Path}) }
 	wantShard := func(when string, want bool) {
 		t.Helper()
-		if got := paths.Exists(in.ShardFile(shard)); got != want {
+		if got := paths.Exists(in.Caches().ShardFile(shard)); got != want {
 			t.Errorf("%s, the shard exists: %v, want %v", when, got, want)
 		}
 	}

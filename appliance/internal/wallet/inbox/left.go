@@ -52,9 +52,9 @@ type LeftPart struct {
 // SenderKey stands for a DID in little room.
 func SenderKey(id did.ID) string { return keyOf(string(id.Canonical())) }
 
-// LeftIn returns what KeepLeft has saved for a mailbox, which may have any name. A damaged file counts as missing.
-func (in Inbox) LeftIn(mailbox string) (left Left) {
-	text, err := os.ReadFile(in.mailboxFile(leftFolder, mailbox))
+// Left returns what KeepLeft has saved for a mailbox, which may have any name. A damaged file counts as missing.
+func (m Mailboxes) Left(mailbox string) (left Left) {
+	text, err := os.ReadFile(m.file(leftFolder, mailbox))
 	if err != nil || json.Unmarshal(text, &left) != nil {
 		return Left{}
 	}
@@ -62,53 +62,53 @@ func (in Inbox) LeftIn(mailbox string) (left Left) {
 }
 
 // KeepLeft saves what is left in a mailbox. Without parts, it saves nothing.
-func (in Inbox) KeepLeft(mailbox string, left Left) error {
+func (m Mailboxes) KeepLeft(mailbox string, left Left) error {
 	if len(left.Parts) == 0 {
-		return owned.RemoveAll(in.mailboxFile(leftFolder, mailbox))
+		return owned.RemoveAll(m.file(leftFolder, mailbox))
 	}
-	return keepForMailbox(in, leftFolder, mailbox, left)
+	return keepForMailbox(m, leftFolder, mailbox, left)
 }
 
-// IsLoose reports whether the inbox has a part that no letter has claimed.
-func (in Inbox) IsLoose(id string) bool { return paths.IsTaken(in.path(partsFolder, id)) }
+// Has reports whether the inbox has a part that no letter has claimed.
+func (l Loose) Has(id string) bool { return paths.IsTaken(l.in.path(partsFolder, id)) }
 
 // Take returns those of the parts that are loose. They may then be removed from their relay: they are on the disk, and
 // no Drop removes them.
-func (in Inbox) Take(parts []LeftPart) ([]LeftPart, error) {
-	defer in.lockLoose()()
-	parts = slices.DeleteFunc(slices.Clone(parts), func(p LeftPart) bool { return !in.IsLoose(p.ID) })
+func (l Loose) Take(parts []LeftPart) ([]LeftPart, error) {
+	defer l.lock()()
+	parts = slices.DeleteFunc(slices.Clone(parts), func(p LeftPart) bool { return !l.Has(p.ID) })
 	if len(parts) == 0 {
 		return nil, nil
 	}
-	if err := paths.SyncFolder(in.PartsFolder()); err != nil {
+	if err := paths.SyncFolder(l.Folder()); err != nil {
 		return nil, err
 	}
-	return parts, in.addTo(takenFile, parts)
+	return parts, l.addTo(takenFile, parts)
 }
 
 // NoteGone records that parts have gone from the relay at which they were left.
-func (in Inbox) NoteGone(parts []LeftPart) error {
-	if !slices.ContainsFunc(parts, func(p LeftPart) bool { return in.IsLoose(p.ID) }) {
+func (l Loose) NoteGone(parts []LeftPart) error {
+	if !slices.ContainsFunc(parts, func(p LeftPart) bool { return l.Has(p.ID) }) {
 		return nil
 	}
-	defer in.lockLoose()()
-	return in.addTo(goneFile, parts)
+	defer l.lock()()
+	return l.addTo(goneFile, parts)
 }
 
 // Awaited returns the parts without those that have gone from their relay, unless this computer has taken them. Their
 // letter has most likely gone with them, to another computer.
-func (in Inbox) Awaited(parts LooseParts) LooseParts {
+func (l Loose) Awaited(parts LooseParts) LooseParts {
 	if len(parts) == 0 {
 		return nil
 	}
-	isGone, _ := in.idsIn(goneFile) // after a failure, the owner is only told without need
-	isTaken, _ := in.idsIn(takenFile)
+	isGone, _ := l.idsIn(goneFile) // after a failure, the owner is only told without need
+	isTaken, _ := l.idsIn(takenFile)
 	return slices.DeleteFunc(slices.Clone(parts), func(p LoosePart) bool { return isGone[p.ID] && !isTaken[p.ID] })
 }
 
 // addTo adds parts to a list of ids, and removes those from it that are not loose.
-func (in Inbox) addTo(list string, parts []LeftPart) error {
-	ids, err := in.idsIn(list)
+func (l Loose) addTo(list string, parts []LeftPart) error {
+	ids, err := l.idsIn(list)
 	if err != nil {
 		return err
 	}
@@ -117,28 +117,28 @@ func (in Inbox) addTo(list string, parts []LeftPart) error {
 	}
 	var lines []byte
 	for id := range ids {
-		if in.IsLoose(id) {
+		if l.Has(id) {
 			lines = append(lines, id+"\n"...)
 		}
 	}
-	return owned.ReplaceFile(in.path(list), lines)
+	return owned.ReplaceFile(l.in.path(list), lines)
 }
 
-// Drop is like RemoveLoose for parts that a fetch has seen at a relay. It spares those that another command has taken from there.
-func (in Inbox) Drop(parts LooseParts) (dropped LooseParts, err error) {
+// Drop is like Remove for parts that a fetch has seen at a relay. It spares those that another command has taken from there.
+func (l Loose) Drop(parts LooseParts) (dropped LooseParts, err error) {
 	if len(parts) == 0 {
 		return nil, nil
 	}
-	defer in.lockLoose()()
-	taken, err := in.idsIn(takenFile)
+	defer l.lock()()
+	taken, err := l.idsIn(takenFile)
 	if err != nil {
 		return nil, err
 	}
-	return in.RemoveLoose(slices.DeleteFunc(slices.Clone(parts), func(p LoosePart) bool { return taken[p.ID] }))
+	return l.Remove(slices.DeleteFunc(slices.Clone(parts), func(p LoosePart) bool { return taken[p.ID] }))
 }
 
-func (in Inbox) idsIn(list string) (map[string]bool, error) {
-	text, err := os.ReadFile(in.path(list))
+func (l Loose) idsIn(list string) (map[string]bool, error) {
+	text, err := os.ReadFile(l.in.path(list))
 	if err != nil && !os.IsNotExist(err) {
 		return nil, err
 	}
@@ -149,9 +149,9 @@ func (in Inbox) idsIn(list string) (map[string]bool, error) {
 	return ids, nil
 }
 
-// lockLoose keeps Take, NoteGone and Drop apart, if the disk has locks.
-func (in Inbox) lockLoose() (unlock func()) {
-	lock, err := filelock.OpenFolder(in.PartsFolder())
+// lock keeps Take, NoteGone and Drop apart, if the disk has locks.
+func (l Loose) lock() (unlock func()) {
+	lock, err := filelock.OpenFolder(l.Folder())
 	if err != nil {
 		return func() {}
 	}

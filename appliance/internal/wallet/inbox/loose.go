@@ -20,6 +20,12 @@ const (
 	reportedFile = "parts-reported"
 )
 
+// Loose keeps the parts that no letter has claimed.
+type Loose struct{ in Inbox }
+
+// Loose returns the keeper of the loose parts.
+func (in Inbox) Loose() Loose { return Loose{in} }
+
 // LooseParts are the parts that no letter has claimed, oldest first.
 type LooseParts []LoosePart
 
@@ -41,18 +47,18 @@ func (parts LooseParts) Bytes() (sum int64) {
 // Size describes the size of the files, rounded up.
 func (parts LooseParts) Size() string { return fmt.Sprint((parts.Bytes()+1e6-1)/1e6, " MB") }
 
-// PartsFolder returns the folder of the loose parts.
-func (in Inbox) PartsFolder() string { return in.path(partsFolder) }
+// Folder returns the folder of the loose parts.
+func (l Loose) Folder() string { return l.in.path(partsFolder) }
 
-// Loose returns the loose parts. It first removes the copies of claimed parts, which a second relay may have brought,
+// List returns the loose parts. It first removes the copies of claimed parts, which a second relay may have brought,
 // and what killed fetches have left.
-func (in Inbox) Loose() (parts LooseParts, err error) {
-	removeAbandoned(in.PartsFolder(), time.Now())
-	entries, err := in.looseIf(func(Entry) bool { return true })
+func (l Loose) List() (parts LooseParts, err error) {
+	removeAbandoned(l.Folder(), time.Now())
+	entries, err := l.listIf(func(Entry) bool { return true })
 	if err != nil || len(entries) == 0 {
 		return nil, err
 	}
-	isClaimed, err := in.Claimed(entryIDs(entries))
+	isClaimed, err := l.in.Claims().Claimed(entryIDs(entries))
 	if err != nil {
 		return nil, err
 	}
@@ -67,15 +73,15 @@ func (in Inbox) Loose() (parts LooseParts, err error) {
 	return parts, nil
 }
 
-func (in Inbox) looseIf(wanted func(Entry) bool) ([]Entry, error) {
-	return in.list(partsFolder, func(name string) (Entry, bool) { return Entry{ID: name}, wanted(Entry{ID: name}) })
+func (l Loose) listIf(wanted func(Entry) bool) ([]Entry, error) {
+	return l.in.list(partsFolder, func(name string) (Entry, bool) { return Entry{ID: name}, wanted(Entry{ID: name}) })
 }
 
-// RemoveLoose removes loose parts, and returns those that are gone. It does not remember them, because another relay may
+// Remove removes loose parts, and returns those that are gone. It does not remember them, because another relay may
 // still bring them with their letter.
-func (in Inbox) RemoveLoose(parts LooseParts) (removed LooseParts, err error) {
+func (l Loose) Remove(parts LooseParts) (removed LooseParts, err error) {
 	for _, p := range parts {
-		if failed := owned.RemoveAll(in.path(partsFolder, p.ID)); failed != nil {
+		if failed := owned.RemoveAll(l.in.path(partsFolder, p.ID)); failed != nil {
 			err = cmp.Or(err, failed)
 		} else {
 			removed = append(removed, p)
@@ -85,10 +91,10 @@ func (in Inbox) RemoveLoose(parts LooseParts) (removed LooseParts, err error) {
 }
 
 // ReportedBytes returns the size that KeepReportedBytes has saved, or 0.
-func (in Inbox) ReportedBytes() int64 { return in.readCount(reportedFile) }
+func (l Loose) ReportedBytes() int64 { return l.in.readCount(reportedFile) }
 
 // KeepReportedBytes saves the size of the loose parts that the owner knows of.
-func (in Inbox) KeepReportedBytes(bytes int64) { in.keepCount(reportedFile, bytes) }
+func (l Loose) KeepReportedBytes(bytes int64) { l.in.keepCount(reportedFile, bytes) }
 
 // readCount returns the number in a file, or 0 if that is missing or damaged.
 func (in Inbox) readCount(name string) int64 {
@@ -107,17 +113,17 @@ func (in Inbox) keepCount(name string, count int64) {
 }
 
 // Describe tells the owner of loose parts. It holds after any fetch, because a wallet cannot tell an upload from junk.
-func (in Inbox) Describe(parts LooseParts) string {
-	return fmt.Sprintf("%s of parts of files wait in %s for their message", parts.Size(), in.PartsFolder())
+func (l Loose) Describe(parts LooseParts) string {
+	return fmt.Sprintf("%s of parts of files wait in %s for their message", parts.Size(), l.Folder())
 }
 
-// WithLooseParts adds to the error of a full disk how much of it the loose parts take. It returns other errors, and nil, as they are.
-func (in Inbox) WithLooseParts(err error) error {
+// Explain adds to the error of a full disk how much of it the loose parts take. It returns other errors, and nil, as they are.
+func (l Loose) Explain(err error) error {
 	if !durable.IsFull(err) {
 		return err
 	}
-	if parts, _ := in.Loose(); len(parts) > 0 {
-		return fmt.Errorf("%w; %s", err, in.Describe(parts))
+	if parts, _ := l.List(); len(parts) > 0 {
+		return fmt.Errorf("%w; %s", err, l.Describe(parts))
 	}
 	return err
 }

@@ -28,9 +28,9 @@ type Mark string
 const (
 	// Retry makes the next read print a message that has its number already. It has three writers, and the first one wins:
 	//
-	//   - A read that cannot open the message for now calls MarkUnopened, which writes the sender into the file.
+	//   - A read that cannot open the message for now calls SetUnopened, which writes the sender into the file.
 	//   - read --after sets an empty mark from numbering the message until printing it.
-	//   - MarkCompleted is called when late parts complete a file, or a file is saved late. If that is lost, read NUMBER still saves the file.
+	//   - SetCompleted is called when late parts complete a file, or a file is saved late. If that is lost, read NUMBER still saves the file.
 	//
 	// The time of the file is that of the first failure. Whoever has shown the message, or gives up on it, removes the mark.
 	// If the removal is lost, the message is printed once more.
@@ -69,18 +69,24 @@ const (
 // completedText is the content of a Retry mark if late parts have completed a file, or if a file is saved late.
 const completedText = "completed"
 
-func (in Inbox) markFile(e Entry, m Mark) string {
-	return in.path(strings.Replace(string(m), "*", e.ID, 1))
+// Marks sets and finds the marks of the entries.
+type Marks struct{ in Inbox }
+
+// Marks returns the marks of the inbox.
+func (in Inbox) Marks() Marks { return Marks{in} }
+
+func (m Marks) file(e Entry, mark Mark) string {
+	return m.in.path(strings.Replace(string(mark), "*", e.ID, 1))
 }
 
 // Has reports whether an entry has a mark.
-func (in Inbox) Has(e Entry, m Mark) bool { return paths.IsTaken(in.markFile(e, m)) }
+func (m Marks) Has(e Entry, mark Mark) bool { return paths.IsTaken(m.file(e, mark)) }
 
-// Mark gives an entry a mark. It changes nothing if the entry has that mark.
-func (in Inbox) Mark(e Entry, m Mark) error { return in.markWith(e, m, "") }
+// Set gives an entry a mark. It changes nothing if the entry has that mark.
+func (m Marks) Set(e Entry, mark Mark) error { return m.setWith(e, mark, "") }
 
-func (in Inbox) markWith(e Entry, m Mark, content string) error {
-	path := in.markFile(e, m)
+func (m Marks) setWith(e Entry, mark Mark, content string) error {
+	path := m.file(e, mark)
 	if err := owned.MakeFolder(filepath.Dir(path)); err != nil {
 		return err
 	}
@@ -94,24 +100,24 @@ func (in Inbox) markWith(e Entry, m Mark, content string) error {
 	_, err = f.WriteString(content)
 	f.Close()
 	if err != nil && content == completedText { // read --after would pass over an empty mark
-		in.Unmark(e, m)
+		m.Remove(e, mark)
 		return err
 	}
 	return nil // other content only saves work, so a mark that a full disk or a crash has left empty counts too
 }
 
-// Unmark removes a mark of an entry, which may lack it.
-func (in Inbox) Unmark(e Entry, m Mark) error {
-	if err := durable.Remove(in.markFile(e, m)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+// Remove removes a mark of an entry, which may lack it.
+func (m Marks) Remove(e Entry, mark Mark) error {
+	if err := durable.Remove(m.file(e, mark)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil
 }
 
-// syncMarks makes the names of all marks durable.
-func (in Inbox) syncMarks() error {
+// sync makes the names of all marks durable.
+func (m Marks) sync() error {
 	for _, folder := range []string{unopenedFolder, formerFolder} {
-		if err := paths.SyncFolder(in.path(folder)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := paths.SyncFolder(m.in.path(folder)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}

@@ -15,9 +15,9 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
 )
 
-// removeFilesOf removes the attachments of an entry. The files that the user has changed or added stay.
-func (in Inbox) removeFilesOf(e Entry, letters Letters) error {
-	top := in.FilesOf(e)
+// remove removes the attachments of an entry. The files that the user has changed or added stay.
+func (s Files) remove(e Entry, letters Letters) error {
+	top := s.Of(e)
 	if stat, err := os.Lstat(top); err != nil || !stat.IsDir() {
 		return owned.RemoveAll(top)
 	}
@@ -26,7 +26,7 @@ func (in Inbox) removeFilesOf(e Entry, letters Letters) error {
 	if err != nil {
 		return err
 	}
-	names, _ := received{root, letters.SavedFiles(e), in.inventoriesOf(e), make([]byte, copyBytes)}.removable(".")
+	names, _ := received{root, letters.SavedFiles(e), s.inventoriesOf(e), make([]byte, copyBytes)}.removable(".")
 	root.Close()
 	for _, name := range names {
 		err = cmp.Or(err, owned.RemoveAll(filepath.Join(top, name)))
@@ -34,11 +34,11 @@ func (in Inbox) removeFilesOf(e Entry, letters Letters) error {
 	return err
 }
 
-// TellOfKeptFiles names the files and folders that have stayed after Delete.
-func (in Inbox) TellOfKeptFiles(deleted []Entry, tell func(format string, args ...any)) {
+// TellOfKept names the files and folders that have stayed after Delete.
+func (s Files) TellOfKept(deleted []Entry, tell func(format string, args ...any)) {
 	const maxNames = 10
 	for _, e := range deleted {
-		kept, _ := os.ReadDir(in.FilesOf(e))
+		kept, _ := os.ReadDir(s.Of(e))
 		var names []string
 		for _, f := range kept[:min(len(kept), maxNames)] {
 			names = append(names, displayname.Quote(f.Name()))
@@ -47,20 +47,20 @@ func (in Inbox) TellOfKeptFiles(deleted []Entry, tell func(format string, args .
 			names = append(names, fmt.Sprint("and ", len(kept)-maxNames, " more"))
 		}
 		if len(kept) > 0 {
-			tell("the files that you may have changed or added stay in %s: %s", in.FilesOf(e), strings.Join(names, ", "))
+			tell("the files that you may have changed or added stay in %s: %s", s.Of(e), strings.Join(names, ", "))
 		}
 	}
 }
 
 // inventoriesOf returns the inventories of all folders that were unpacked from a letter.
-func (in Inbox) inventoriesOf(letter Entry) (all []inventory) {
-	files, _ := os.ReadDir(in.partsOf(letter)) // without an inventory, a folder stays
+func (s Files) inventoriesOf(letter Entry) (all []inventory) {
+	files, _ := os.ReadDir(s.in.Claims().folderOf(letter)) // without an inventory, a folder stays
 	for _, f := range files {
 		if !strings.HasSuffix(f.Name(), outcomeSuffix) {
 			continue
 		}
 		var o outcome
-		if saved, err := os.ReadFile(filepath.Join(in.partsOf(letter), f.Name())); err == nil && json.Unmarshal(saved, &o) == nil {
+		if saved, err := os.ReadFile(filepath.Join(s.in.Claims().folderOf(letter), f.Name())); err == nil && json.Unmarshal(saved, &o) == nil {
 			all = append(all, o.Inventory)
 		}
 	}
@@ -69,7 +69,7 @@ func (in Inbox) inventoriesOf(letter Entry) (all []inventory) {
 
 // received tells the attachments of a letter from the user's own files.
 type received struct {
-	root        *os.Root      // the folder of FilesOf
+	root        *os.Root      // the folder of Files.Of
 	files       []fs.FileInfo // from Letters.SavedFiles
 	inventories []inventory
 	buffer      []byte

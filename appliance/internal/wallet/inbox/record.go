@@ -17,22 +17,27 @@ import (
 // written it. Such a release ignores the time.
 const recordFile = "shown"
 
-func (in Inbox) shown() idLog { return idLog(in.path(recordFile)) }
+// record reads and writes recordFile. The files of its entries may be gone.
+type record struct{ in Inbox }
 
-// recorded returns the time of arrival, which may be missing or cut off, of each of the entries that recordFile has.
-func (in Inbox) recorded(entries ...Entry) (map[string]string, error) {
-	return in.shown().find(entryIDs(entries)...)
+func (in Inbox) record() record { return record{in} }
+
+func (r record) log() idLog { return idLog(r.in.path(recordFile)) }
+
+// find returns the time of arrival, which may be missing or cut off, of each of the entries that recordFile has.
+func (r record) find(entries ...Entry) (map[string]string, error) {
+	return r.log().find(entryIDs(entries)...)
 }
 
 // history returns the highest number that an entry has ever had, and the entries of seen/ that a killed read has not recorded.
-func (in Inbox) history() (highest int, unrecorded []Entry, err error) {
+func (r record) history() (highest int, unrecorded []Entry, err error) {
 	var seen []Entry
-	_, errSeen := in.SeenIf(func(e Entry) bool { seen, highest = append(seen, e), max(highest, e.Number); return false })
-	recorded, errFind := in.recorded(seen...)
-	ofRecord, errHighest := in.shown().highest()
+	_, errSeen := r.in.SeenIf(func(e Entry) bool { seen, highest = append(seen, e), max(highest, e.Number); return false })
+	recorded, errFind := r.find(seen...)
+	ofRecord, errHighest := r.log().highest()
 	err = cmp.Or(errSeen, errFind, errHighest)
 	if seen = slices.DeleteFunc(seen, func(e Entry) bool { return has(recorded, e.ID) }); err == nil && len(seen) > 0 {
-		unrecorded, err = in.SeenIf(OneOf(seen))
+		unrecorded, err = r.in.SeenIf(OneOf(seen))
 	}
 	return max(highest, ofRecord), unrecorded, err
 }
@@ -47,7 +52,7 @@ func has(found map[string]string, id string) bool {
 func (in Inbox) IDs() (map[int]string, error) {
 	ids := map[int]string{}
 	_, errSeen := in.SeenIf(func(e Entry) bool { ids[e.Number] = e.ID; return false })
-	return ids, cmp.Or(errSeen, in.shown().read(func(r logReader) error {
+	return ids, cmp.Or(errSeen, in.record().log().read(func(r logReader) error {
 		return r.scan(0, r.size, func(name, _ []byte, _ int64) {
 			if e, ok := parseSeen(string(name)); ok {
 				ids[e.Number] = e.ID
@@ -59,7 +64,7 @@ func (in Inbox) IDs() (map[int]string, error) {
 // Highest returns the highest number that an entry has ever had, or 0. Unless that is at least wanted, the entries of the
 // siblings count too. They do not if one has had a number of this inbox: the numbers of the two are then not one sequence.
 func (in Inbox) Highest(wanted int) (int, error) {
-	own, _, err := in.history()
+	own, _, err := in.record().history()
 	if err != nil || own >= wanted {
 		return own, err
 	}
@@ -79,17 +84,17 @@ func (in Inbox) Highest(wanted int) (int, error) {
 	return max(own, highestOf(siblings)), err
 }
 
-// record adds entries of seen/ to recordFile. It first makes their move durable: one
+// add adds entries of seen/ to recordFile. It first makes their move durable: one
 // that is recorded, and back in new/ after a crash, would be deleted as a copy.
-func (in Inbox) record(entries []Entry) error {
-	if err := in.syncNames(); err != nil {
+func (r record) add(entries []Entry) error {
+	if err := r.in.syncNames(); err != nil {
 		return err
 	}
 	var lines []byte
 	for _, e := range entries {
 		lines = fmt.Appendf(lines, "\n%s %s", filepath.Base(e.SeenAt), e.Arrived.UTC().Format(time.RFC3339Nano))
 	}
-	return in.shown().add(lines, false)
+	return r.log().add(lines, false)
 }
 
 // syncNames makes the name of each entry durable, in seen/ or in new/.

@@ -48,7 +48,7 @@ func (in Inbox) Siblings() []Inbox {
 // highestOf returns the highest number that an entry of a sibling has ever had, as far as they can be read.
 func highestOf(siblings []Inbox) (highest int) {
 	for _, sibling := range siblings {
-		number, _, _ := sibling.history()
+		number, _, _ := sibling.record().history()
 		highest = max(highest, number)
 	}
 	return highest

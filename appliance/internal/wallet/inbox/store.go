@@ -80,7 +80,7 @@ func (s *Store) IsPart(e Entry) bool { return s.parts[e.ID] }
 
 // WasDeleted reports whether an entry of Add is known to be the copy of a message that the owner has deleted.
 func (s *Store) WasDeleted(e Entry) bool {
-	if recorded, _ := s.inbox.recorded(e); len(recorded) == 0 { // Add has reported the error
+	if recorded, _ := s.inbox.record().find(e); len(recorded) == 0 { // Add has reported the error
 		return false
 	}
 	kept, err := s.inbox.SeenIf(OneOf([]Entry{e}))
@@ -100,22 +100,22 @@ func (s *Store) Add(m client.Message) (e Entry, added bool, err error) {
 		return Entry{}, false, err
 	}
 	e.ID = idOf(m.Envelope)
-	if recorded, err := s.inbox.recorded(e); err != nil || len(recorded) > 0 || s.added[e.ID] {
+	if recorded, err := s.inbox.record().find(e); err != nil || len(recorded) > 0 || s.added[e.ID] {
 		return e, false, err
 	}
 	folder, arrival := s.inbox.path(newFolder), s.arrival
 	isPart := didcrypt.IsPart(strings.NewReader(m.Envelope))
 	if isPart {
 		s.parts[e.ID] = true
-		if claimed, err := s.inbox.claimed().find(e.ID); err != nil || len(claimed) > 0 {
+		if claimed, err := s.inbox.Claims().log().find(e.ID); err != nil || len(claimed) > 0 {
 			return e, false, err
 		}
-		if s.inbox.IsLoose(e.ID) {
+		if s.inbox.Loose().Has(e.ID) {
 			s.Guard(func() error { return os.Chtimes(s.inbox.path(partsFolder, e.ID), time.Now(), time.Now()) }) // after a failure, its week goes on
 		} else if s.TakesPart != nil && !s.TakesPart(e.ID, len(m.Envelope)) {
 			return e, false, nil
 		}
-		folder, arrival = s.inbox.PartsFolder(), func(client.Message) time.Time { return time.Now() }
+		folder, arrival = s.inbox.Loose().Folder(), func(client.Message) time.Time { return time.Now() }
 	}
 	s.unsure = true // also if another process has written the file
 	if stat, err := os.Lstat(filepath.Join(folder, e.ID)); err == nil && stat.Mode().IsRegular() && stat.Size() == int64(len(m.Envelope)) {
@@ -161,7 +161,7 @@ func (s *Store) Sync() error {
 func (s *Store) writeBatch() error {
 	err := s.inbox.create()
 	if err == nil && slices.ContainsFunc(s.batch, func(p pending) bool { return s.parts[p.id] }) {
-		err = owned.MakeFolder(s.inbox.PartsFolder())
+		err = owned.MakeFolder(s.inbox.Loose().Folder())
 	}
 	if err == nil {
 		s.written += len(s.batch)
@@ -175,7 +175,7 @@ func (s *Store) writeBatch() error {
 // syncNames makes the names of the saved envelopes durable.
 func (s *Store) syncNames() error {
 	if len(s.parts) > 0 {
-		if err := paths.SyncFolder(s.inbox.PartsFolder()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := paths.SyncFolder(s.inbox.Loose().Folder()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}

@@ -11,13 +11,19 @@ import (
 
 const summarySuffix = ".summary"
 
+// Caches keeps the summaries and the search index, which can be made anew.
+type Caches struct{ in Inbox }
+
+// Caches returns the caches of the inbox.
+func (in Inbox) Caches() Caches { return Caches{in} }
+
 // SummaryFile returns the path of an entry's summary. It is among the senders' keys, so that each release's Delete removes it.
-func (in Inbox) SummaryFile(e Entry) string { return in.path(sendersFolder, e.ID+summarySuffix) }
+func (c Caches) SummaryFile(e Entry) string { return c.in.path(sendersFolder, e.ID+summarySuffix) }
 
 // KeepSummary replaces the summary of an entry, if it can. It syncs nothing, so a reader must detect a damaged one.
-func (in Inbox) KeepSummary(e Entry, sealed []byte) {
-	owned.Mkdir(in.path(sendersFolder))
-	keepCache(in.SummaryFile(e), sealed, e.Path)
+func (c Caches) KeepSummary(e Entry, sealed []byte) {
+	owned.Mkdir(c.in.path(sendersFolder))
+	keepCache(c.SummaryFile(e), sealed, e.Path)
 }
 
 // keepCache replaces a file that is made from the envelopes in sources. It leaves no file if one of them is gone or emptied.

@@ -24,32 +24,34 @@ type Unopened struct {
 	IsCompleted bool
 }
 
-// MarkUnopened is like Mark with Retry, for an entry that needs the keys of a sender, which may be "".
-func (in Inbox) MarkUnopened(e Entry, sender did.ID) error {
-	return in.markWith(e, Retry, string(sender))
+// SetUnopened is like Set with Retry, for an entry that needs the keys of a sender, which may be "".
+func (m Marks) SetUnopened(e Entry, sender did.ID) error {
+	return m.setWith(e, Retry, string(sender))
 }
 
-// MarkCompleted is like Mark with Retry, for an entry that has a file which it lacked when it was shown.
-func (in Inbox) MarkCompleted(e Entry) error { return in.markWith(e, Retry, completedText) }
+// SetCompleted is like Set with Retry, for an entry that has a file which it lacked when it was shown.
+func (m Marks) SetCompleted(e Entry) error { return m.setWith(e, Retry, completedText) }
 
 // UnsavedIDs returns the ids of the entries that have the mark Unsaved.
-func (in Inbox) UnsavedIDs() map[string]bool {
-	return withSuffix(in.path(unopenedFolder), unsavedSuffix)
+func (m Marks) UnsavedIDs() map[string]bool {
+	return withSuffix(m.in.path(unopenedFolder), unsavedSuffix)
 }
 
 // UnreadIDs returns the ids of the entries that have the mark Unread.
-func (in Inbox) UnreadIDs() map[string]bool { return withSuffix(in.path(unopenedFolder), unreadSuffix) }
+func (m Marks) UnreadIDs() map[string]bool {
+	return withSuffix(m.in.path(unopenedFolder), unreadSuffix)
+}
 
 // HasNew reports whether there is an entry that has not been shown, or only without its content. It writes nothing.
 func (in Inbox) HasNew() bool {
 	waiting, _ := in.waiting() // a folder that cannot be read has nothing to show
-	marks, _ := in.retryMarks()
+	marks, _ := in.Marks().retries()
 	return len(waiting) > 0 || len(marks) > 0
 }
 
 // Unopened returns the entries in seen/ that have the mark Retry, by their numbers. It removes that mark of deleted messages.
-func (in Inbox) Unopened() (unopened []Unopened, err error) {
-	marks, err := in.retryMarks()
+func (m Marks) Unopened() (unopened []Unopened, err error) {
+	marks, err := m.retries()
 	if err != nil || len(marks) == 0 {
 		return nil, err
 	}
@@ -57,8 +59,8 @@ func (in Inbox) Unopened() (unopened []Unopened, err error) {
 	for _, mark := range marks {
 		isMarked[mark.ID] = true
 	}
-	waiting, err := in.waiting() // before seen/, so that an entry that moves is in one of the two
-	seen, seenErr := in.SeenIf(func(e Entry) bool { return isMarked[e.ID] })
+	waiting, err := m.in.waiting() // before seen/, so that an entry that moves is in one of the two
+	seen, seenErr := m.in.SeenIf(func(e Entry) bool { return isMarked[e.ID] })
 	if err := cmp.Or(err, seenErr); err != nil {
 		return nil, err
 	}
@@ -69,7 +71,7 @@ func (in Inbox) Unopened() (unopened []Unopened, err error) {
 	for _, mark := range marks {
 		switch e, exists := byID[mark.ID]; {
 		case !exists:
-			in.Unmark(mark, Retry) // one that stays only takes up space
+			m.Remove(mark, Retry) // one that stays only takes up space
 		case !e.IsNew():
 			text, _ := os.ReadFile(mark.Path) // without it, the sender is unknown
 			sender, _ := did.Parse(string(text))
@@ -80,27 +82,27 @@ func (in Inbox) Unopened() (unopened []Unopened, err error) {
 	return unopened, nil
 }
 
-func (in Inbox) retryMarks() ([]Entry, error) {
-	return in.list(unopenedFolder, func(name string) (Entry, bool) { return Entry{ID: name}, true })
+func (m Marks) retries() ([]Entry, error) {
+	return m.in.list(unopenedFolder, func(name string) (Entry, bool) { return Entry{ID: name}, true })
 }
 
 // ShowUnopened calls show for those of the entries that still have their mark, and removes it once show has returned
 // nil. Otherwise it is like ShowNew, with which it shares a lock, so only one process shows an entry.
-func (in Inbox) ShowUnopened(ctx context.Context, entries []Unopened, show func(Unopened) error) error {
+func (m Marks) ShowUnopened(ctx context.Context, entries []Unopened, show func(Unopened) error) error {
 	if len(entries) == 0 {
 		return nil
 	}
-	folder, err := in.lock(ctx)
+	folder, err := m.in.lock(ctx)
 	if err != nil {
 		return err
 	}
 	for _, u := range entries {
-		if !in.Has(u.Entry, Retry) {
+		if !m.Has(u.Entry, Retry) {
 			continue
 		}
 		switch err = show(u); {
 		case err == nil:
-			err = in.Unmark(u.Entry, Retry)
+			err = m.Remove(u.Entry, Retry)
 		case errors.Is(err, ErrLater):
 			err = nil
 		}
@@ -108,12 +110,12 @@ func (in Inbox) ShowUnopened(ctx context.Context, entries []Unopened, show func(
 			break
 		}
 	}
-	return cmp.Or(err, in.syncMarks(), folder.Close())
+	return cmp.Or(err, m.sync(), folder.Close())
 }
 
 // Waited returns the time of the last NoteWait, or zero.
-func (in Inbox) Waited() time.Time {
-	stat, err := os.Stat(in.path(unopenedFolder, waitedFile))
+func (m Marks) Waited() time.Time {
+	stat, err := os.Stat(m.in.path(unopenedFolder, waitedFile))
 	if err != nil {
 		return time.Time{}
 	}
@@ -121,6 +123,6 @@ func (in Inbox) Waited() time.Time {
 }
 
 // NoteWait records that a reader has waited long for the keys of unopened entries, and has not got them.
-func (in Inbox) NoteWait() error {
-	return owned.ReplaceFile(in.path(unopenedFolder, waitedFile), nil)
+func (m Marks) NoteWait() error {
+	return owned.ReplaceFile(m.in.path(unopenedFolder, waitedFile), nil)
 }

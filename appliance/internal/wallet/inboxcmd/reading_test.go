@@ -254,7 +254,7 @@ func TestASummaryServesAllButTheOpenMessage(t *testing.T) {
 	first := o.state("").Rows[0]
 	want(t, "the bytes of the file", o.open(id).Files[0].Bytes, 50_000)
 
-	envelope, orphan := filepath.Join(string(o.mail), "new", id), o.mail.SummaryFile(inbox.Entry{ID: uuid.NewV4().String()})
+	envelope, orphan := filepath.Join(string(o.mail), "new", id), o.mail.Caches().SummaryFile(inbox.Entry{ID: uuid.NewV4().String()})
 	must(t, errors.Join(os.WriteFile(envelope, make([]byte, 100_000), 0o600), os.WriteFile(orphan, nil, 0o600)))
 	again := newOwner(t, func(f *receiving.FetchFlags) { *f = o.flags })
 	want(t, "the search", again.list("may harbour greetings"), describe(first))
@@ -265,7 +265,7 @@ func TestASummaryServesAllButTheOpenMessage(t *testing.T) {
 	want(t, "a summary without an envelope is left", paths.Exists(orphan), false)
 	want(t, "the texts", fmt.Sprint(wallettest.Ask[[]turnText](t, again.page, "texts", []string{id, "gone"})), fmt.Sprint([]turnText{{id, "greetings", false}}))
 	again.change("mark", id)
-	want(t, "marking has opened the envelope", o.mail.Has(inbox.Entry{ID: id}, inbox.Failed), false)
+	want(t, "marking has opened the envelope", o.mail.Marks().Has(inbox.Entry{ID: id}, inbox.Failed), false)
 }
 
 func TestAStrangersNameComesFromTheWholeDID(t *testing.T) {

@@ -38,7 +38,7 @@ func (o *owner) leftInFirstSearch() int {
 }
 
 func (o *owner) shardFiles() []string {
-	files, _ := filepath.Glob(filepath.Join(filepath.Dir(o.mail.ShardFile(0)), "*")) // the pattern is valid
+	files, _ := filepath.Glob(filepath.Join(filepath.Dir(o.mail.Caches().ShardFile(0)), "*")) // the pattern is valid
 	return files
 }
 
@@ -119,7 +119,7 @@ func TestTheIndexChangesNoResult(t *testing.T) {
 				return results
 			}
 			with := resultsOf(o.restarted())
-			must(t, os.RemoveAll(filepath.Dir(o.mail.ShardFile(0))))
+			must(t, os.RemoveAll(filepath.Dir(o.mail.Caches().ShardFile(0))))
 			if without := resultsOf(o.restarted()); !slices.Equal(with, without) {
 				t.Errorf("with the index: %q\nwithout it: %q", with, without)
 			}
@@ -154,7 +154,7 @@ func TestADeletedMessageLeavesTheIndex(t *testing.T) {
 	o.state("absent")
 	want(t, "at first", o.indexed(), "deleted kept lost")
 	o.restarted().change("delete", id)
-	want(t, "its shard is left", paths.Exists(o.mail.ShardFile(inbox.ShardOf(id))), false)
+	want(t, "its shard is left", paths.Exists(o.mail.Caches().ShardFile(inbox.ShardOf(id))), false)
 	must(t, os.Remove(o.pathOf("lost")))
 	o.state("absent")
 	want(t, "after the next search", o.indexed(), "kept")

@@ -24,9 +24,9 @@ func (o *Opener) ArrivedBefore(ctx context.Context, end time.Time) (aged Aged, e
 		case !e.Arrived.Before(end):
 		case e.IsEmptied():
 			aged.Deletable = append(aged.Deletable, e)
-		case o.Inbox.Has(e, inbox.Unsaved):
+		case o.Inbox.Marks().Has(e, inbox.Unsaved):
 			aged.Unsaved = append(aged.Unsaved, e)
-		case o.Inbox.Has(e, inbox.Retry) || o.Peek(e).Error != "":
+		case o.Inbox.Marks().Has(e, inbox.Retry) || o.Peek(e).Error != "":
 			aged.Unopened = append(aged.Unopened, e)
 		default:
 			aged.Deletable = append(aged.Deletable, e)

@@ -34,7 +34,7 @@ type content interface {
 // attach lists the attachments, and either saves them or looks for their files. It keeps the mark inbox.Unsaved up to date,
 // and returns the first error of the disk.
 func (o *Opener) attach(l *Letter, e inbox.Entry, attachments []didcrypt.Attachment, parts map[int]*Parts, saves bool) error {
-	wasUnsaved := len(attachments) > 0 && !o.InMemory && o.Inbox.Has(e, inbox.Unsaved)
+	wasUnsaved := len(attachments) > 0 && !o.InMemory && o.Inbox.Marks().Has(e, inbox.Unsaved)
 	saves = saves || wasUnsaved
 	isPostponed := false // the next read saves the further files of a contact
 	if !o.AllFiles && !o.InMemory && len(attachments) > maxFiles {
@@ -50,17 +50,17 @@ func (o *Opener) attach(l *Letter, e inbox.Entry, attachments []didcrypt.Attachm
 	case err != nil || isPostponed:
 		return o.markUnsaved(l, e, err)
 	case wasUnsaved && l.Omitted == omitted:
-		o.Inbox.Unmark(e, inbox.Unsaved) // after a failure, the next read tries again
+		o.Inbox.Marks().Remove(e, inbox.Unsaved) // after a failure, the next read tries again
 	}
 	return nil
 }
 
 // markUnsaved gives an entry the mark inbox.Unsaved. It returns cause, which may be nil, or ErrUnmarked.
 func (o *Opener) markUnsaved(l *Letter, e inbox.Entry, cause error) error {
-	if l.Contact == "" && len(o.Inbox.UnsavedIDs()) >= maxUnsaved {
+	if l.Contact == "" && len(o.Inbox.Marks().UnsavedIDs()) >= maxUnsaved {
 		return cause
 	}
-	if err := o.Inbox.Mark(e, inbox.Unsaved); err != nil {
+	if err := o.Inbox.Marks().Set(e, inbox.Unsaved); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnmarked, cmp.Or(cause, err))
 	}
 	return cause
@@ -76,7 +76,7 @@ func (o *Opener) lacksFurtherFile(l *Letter, e inbox.Entry, attachments []didcry
 	return false
 }
 
-func (o *Opener) folderOf(e inbox.Entry) string { return cmp.Or(o.Folder, o.Inbox.FilesOf(e)) }
+func (o *Opener) folderOf(e inbox.Entry) string { return cmp.Or(o.Folder, o.Inbox.Files().Of(e)) }
 
 // saveEach is attach for attachments within maxFiles.
 func (o *Opener) saveEach(l *Letter, e inbox.Entry, attachments []didcrypt.Attachment, parts map[int]*Parts, saves, isRetry bool) (first error) {

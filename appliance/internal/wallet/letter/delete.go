@@ -14,7 +14,7 @@ import (
 func (o *Opener) Delete(ctx context.Context, entries []inbox.Entry) (deleted int, err error) {
 	d := deletion{o, map[string][]fs.FileInfo{}}
 	for _, e := range entries { // a read must not wait while large files are compared
-		if ctx.Err() == nil && paths.IsTaken(o.Inbox.FilesOf(e)) {
+		if ctx.Err() == nil && paths.IsTaken(o.Inbox.Files().Of(e)) {
 			d.saved[e.ID] = o.savedFiles(e)
 		}
 	}
@@ -43,7 +43,7 @@ func (o *Opener) savedFiles(e inbox.Entry) (saved []fs.FileInfo) {
 		if links := a.Parts(); links != nil {
 			file = inbox.Joined{Attachment: head, Bytes: (&Parts{links: links}).Bytes()}
 		}
-		if stat, err := os.Lstat(file.Find(o.Inbox.FilesOf(e))); err == nil {
+		if stat, err := os.Lstat(file.Find(o.Inbox.Files().Of(e))); err == nil {
 			saved = append(saved, stat)
 		}
 	}

@@ -45,7 +45,6 @@ type Opener struct {
 
 	ofStrangers int // files in the hour from countedFrom
 	countedFrom time.Time
-	claims      *inbox.Claims        // nil before the first letter with parts
 	parties     map[did.ID]did.Party // of the last senders
 }
 
@@ -87,7 +86,7 @@ func (o *Opener) save(e inbox.Entry, r reading) (Letter, error) {
 	}
 	parts, errParts := o.claim(e, r)
 	// The keys of a sender are looked up only until the message has opened.
-	saves := !o.OnlyFirst || e.IsNew() || len(r.lookedUp) > 0 || o.Inbox.Has(e, inbox.Retry)
+	saves := !o.OnlyFirst || e.IsNew() || len(r.lookedUp) > 0 || o.Inbox.Marks().Has(e, inbox.Retry)
 	errKeys := o.keepSenders(e, r.lookedUp)
 	errFiles := o.attach(&r.Letter, e, r.opened.Message.Attachments, parts, saves)
 	return r.Letter, cmp.Or(errFiles, errParts, errKeys)

@@ -131,13 +131,11 @@ func (o *Opener) claim(e inbox.Entry, r reading) (map[int]*Parts, error) {
 	if files == nil {
 		return nil, nil
 	}
-	if o.claims == nil {
-		o.claims = o.Inbox.Claims()
-	}
+	claims := o.Inbox.Claims()
 	if o.Lacks != nil {
-		o.claims.Lacks = func(letter inbox.Entry, part string) { o.Lacks(letter, r.Contact != "", part) }
+		claims.Lacks = func(letter inbox.Entry, part string) { o.Lacks(letter, r.Contact != "", part) }
 	}
-	places, err := o.claims.Claim(e, files)
+	places, err := claims.Claim(e, files)
 	parts := map[int]*Parts{}
 	for i, links := range files {
 		if links != nil {

@@ -57,7 +57,7 @@ func (o *Opener) skim(e inbox.Entry) reading {
 		return o.read(e)
 	}
 	limit := stat.Size() / 4
-	sealed, _ := readFile(o.Inbox.SummaryFile(e), limit) // a missing summary is one that does not open
+	sealed, _ := readFile(o.Inbox.Caches().SummaryFile(e), limit) // a missing summary is one that does not open
 	if opened, err := didcrypt.OpenSummary(sealed, o.Secrets[0], e.ID); err == nil {
 		return reading{Letter: o.letterOf(e, opened), opened: opened, isSummary: true}
 	}
@@ -67,7 +67,7 @@ func (o *Opener) skim(e inbox.Entry) reading {
 		return r
 	}
 	if sealed, err := didcrypt.SealSummary(r.opened, o.Secrets[0], e.ID); err == nil && int64(len(sealed)) <= limit {
-		o.Inbox.KeepSummary(e, sealed)
+		o.Inbox.Caches().KeepSummary(e, sealed)
 	}
 	return r
 }

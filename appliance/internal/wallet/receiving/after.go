@@ -36,7 +36,7 @@ func (d *display) numberNew(ctx context.Context) error {
 		case isTemporary(l.Cause):
 			d.mark(e, l)
 		case l.Error == "":
-			d.inbox.Mark(e, inbox.Retry) // if this read ends before it prints the letter, a plain read does
+			d.inbox.Marks().Set(e, inbox.Retry) // if this read ends before it prints the letter, a plain read does
 		}
 		d.noteError(e, l)
 		d.formerOwner(e, l)
@@ -75,6 +75,6 @@ func (d *display) skipsRetry(u inbox.Unopened) bool {
 	if d.sequence == nil {
 		return false
 	}
-	onlyUnprinted := u.Sender == "" && !u.IsCompleted && !d.inbox.Has(u.Entry, inbox.Failed)
+	onlyUnprinted := u.Sender == "" && !u.IsCompleted && !d.inbox.Marks().Has(u.Entry, inbox.Failed)
 	return u.Number > d.sequence.printed || onlyUnprinted
 }

@@ -117,7 +117,7 @@ func (v *conversation) follow(ctx context.Context) error {
 	defer v.tell()
 	defer v.summarize()
 	v.reloadPartner()
-	marked, _ := v.inbox.Unopened() // a plain read warns of the error
+	marked, _ := v.inbox.Marks().Unopened() // a plain read warns of the error
 	for _, u := range marked {
 		if u.IsCompleted && v.printed[u.ID] {
 			delete(v.printed, u.ID)

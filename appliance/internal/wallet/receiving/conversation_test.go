@@ -122,7 +122,7 @@ func TestTheLastMessageOpensNoEarlierEnvelope(t *testing.T) {
 		opens       bool
 	}{{"1", "b", false}, {"2", "a b", true}} {
 		r.wantTexts(t, "ann --last "+tt.last, tt.texts)
-		if _, err := os.Stat(folder.SummaryFile(seen[0])); (err == nil) != tt.opens {
+		if _, err := os.Stat(folder.Caches().SummaryFile(seen[0])); (err == nil) != tt.opens {
 			t.Errorf("--last %s has opened the earlier envelope: %t, want %t", tt.last, err == nil, tt.opens)
 		}
 	}

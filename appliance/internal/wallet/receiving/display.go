@@ -177,7 +177,7 @@ func (d *display) open(e inbox.Entry, senders *asker) letter.Letter {
 // savesOnlyFirst returns Opener.OnlyFirst for an entry.
 func (d *display) savesOnlyFirst(e inbox.Entry) bool {
 	r := d.read
-	return len(r.Numbers) == 0 && r.After == nil && r.Attachments == "" && !r.JSON && !d.inbox.Has(e, inbox.Failed)
+	return len(r.Numbers) == 0 && r.After == nil && r.Attachments == "" && !r.JSON && !d.inbox.Marks().Has(e, inbox.Failed)
 }
 
 // hasLookups reports whether a later pass has to use the results of lookups.

@@ -117,7 +117,7 @@ func (c collector) collect(ctx context.Context, show func() error) error {
 	}
 	c.gatherer.gather(ctx, drained, 0)
 	for i := range errs {
-		errs[i] = c.inbox.WithLooseParts(errs[i]) // gather may have removed some
+		errs[i] = c.inbox.Loose().Explain(errs[i]) // gather may have removed some
 	}
 	adviser.losses.warn()
 	c.warnings.update(lastCollect, append(adviser.noticesOf(found...), adviser.savedForOld()...), !drained.IsZero())
@@ -141,7 +141,7 @@ func (c collector) fetchLeftParts(ctx context.Context, relays []*client.Client, 
 	var running sync.WaitGroup
 	defer running.Wait()
 	for i, relay := range relays {
-		if errs[i] == nil && !c.keepsAll() && len(c.inbox.LeftIn(c.mailboxAt(relay)).Parts) > 0 {
+		if errs[i] == nil && !c.keepsAll() && len(c.inbox.Mailboxes().Left(c.mailboxAt(relay)).Parts) > 0 {
 			hasFetched = true
 			running.Go(func() { errs[i] = c.fetch(ctx, relay, c.inbox.Store(), 0) })
 		}

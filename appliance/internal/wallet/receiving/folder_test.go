@@ -92,7 +92,7 @@ func TestDeleteRemovesOnlyTheFilesThatAreAsTheyWereSaved(t *testing.T) {
 	must(t, err)
 	r.delete(t, 1)
 	var said string
-	inbox.Inbox(r.mail()).TellOfKeptFiles(entries, func(format string, args ...any) { said = fmt.Sprintf(format, args...) })
+	inbox.Inbox(r.mail()).Files().TellOfKept(entries, func(format string, args ...any) { said = fmt.Sprintf(format, args...) })
 	wallettest.WantSaid(t, said, `: "edited", "kept", "own", "scan.pdf"`)
 	r.wantNames(t, "files/1/*", 4)
 }

@@ -148,7 +148,7 @@ func (c collector) watch(ctx context.Context, address string, fetched func(began
 				caller = a.withLosses(relay, address)
 				asked = start.Round(0) // Round leaves the wall clock, which also runs while the computer sleeps
 			}
-			err = c.inbox.WithLooseParts(c.fetch(ctx, caller, store, wait))
+			err = c.inbox.Loose().Explain(c.fetch(ctx, caller, store, wait))
 			if a.losses != nil {
 				warning.Wait() // two warnings at once could report the same loss
 				warning.Go(a.losses.warn)

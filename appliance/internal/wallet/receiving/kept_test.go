@@ -40,7 +40,7 @@ func TestAMessageThatOpensLateSavesItsAttachments(t *testing.T) {
 	r := newReader(t)
 	r.get(nil, "late", withNamesakes)
 	in := inbox.Inbox(r.mail())
-	must(t, in.ShowNew(t.Context(), func(e inbox.Entry) error { return in.MarkUnopened(e, "") }))
+	must(t, in.ShowNew(t.Context(), func(e inbox.Entry) error { return in.Marks().SetUnopened(e, "") }))
 	r.wantTexts(t, "--all", "late")
 	if !paths.Exists(filepath.Join(r.mail(), "files", "1", "a.txt")) {
 		t.Error("the attachment is not saved")

@@ -80,10 +80,10 @@ func (k *knownFiles) keepLosses(mailbox string, counted status.Losses) {
 // reportLosses warns of and saves the new losses of a mailbox, and reports whether both have worked.
 func (a adviser) reportLosses(address, mailbox string, counted status.Losses, ofArchive bool) bool {
 	var origin wallet.Origin
-	if !ofArchive && hasNewLosses(a.inbox.ShownLosses(mailbox), counted) {
+	if !ofArchive && hasNewLosses(a.inbox.Mailboxes().ShownLosses(mailbox), counted) {
 		origin = a.originAt(address)
 	}
-	before := a.inbox.ShownLosses(mailbox) // another read may have warned during the calls for the origin
+	before := a.inbox.Mailboxes().ShownLosses(mailbox) // another read may have warned during the calls for the origin
 	var shown status.Losses
 	var expired, refused wallet.LossCount
 	expired, shown.Expired = lossesSince(before.Expired, counted.Expired)
@@ -104,7 +104,7 @@ func (a adviser) reportLosses(address, mailbox string, counted status.Losses, of
 	if unwritten != nil || shown == before { // both have their times in UTC
 		return unwritten == nil
 	}
-	err := a.withInboxFolder(func() error { return a.inbox.KeepShownLosses(mailbox, shown) })
+	err := a.withInboxFolder(func() error { return a.inbox.Mailboxes().KeepShownLosses(mailbox, shown) })
 	if err != nil {
 		a.Notify.Warn("losses may be reported again, because they cannot be saved: %v", err)
 	}

@@ -125,7 +125,7 @@ func (m *Mailbox) List(wanted func(inbox.Entry) bool) ([]inbox.Entry, error) {
 
 // Unread returns a function that reports whether a plain read would print an entry, which may have a number already.
 func (m *Mailbox) Unread() func(inbox.Entry) bool {
-	marked, _ := m.c.inbox.Unopened() // without the marks, each entry is still listed
+	marked, _ := m.c.inbox.Marks().Unopened() // without the marks, each entry is still listed
 	isMarked := map[string]bool{}
 	for _, u := range marked {
 		isMarked[u.ID] = true
@@ -134,12 +134,12 @@ func (m *Mailbox) Unread() func(inbox.Entry) bool {
 }
 
 // MarkedUnread returns the ids of the entries that MarkUnread has marked.
-func (m *Mailbox) MarkedUnread() map[string]bool { return m.c.inbox.UnreadIDs() }
+func (m *Mailbox) MarkedUnread() map[string]bool { return m.c.inbox.Marks().UnreadIDs() }
 
 // MarkUnread marks entries as unread until MarkRead. They keep their numbers, and no read prints them again.
 func (m *Mailbox) MarkUnread(_ context.Context, entries []inbox.Entry) (err error) {
 	for _, e := range entries {
-		err = cmp.Or(err, m.c.inbox.Mark(e, inbox.Unread))
+		err = cmp.Or(err, m.c.inbox.Marks().Set(e, inbox.Unread))
 	}
 	return err
 }
@@ -188,7 +188,7 @@ func (m *Mailbox) openWith(open func(inbox.Entry) (letter.Letter, error), e inbo
 	}
 	l, _ = open(e) // MarkRead tries again to save the sender's keys, and reports the error
 	if c, ok := m.opener.Contacts.ByFormer(l.From); ok && l.Proved {
-		l.Former, l.AfterChange = c.Name, l.New || m.c.inbox.Has(e, inbox.Former)
+		l.Former, l.AfterChange = c.Name, l.New || m.c.inbox.Marks().Has(e, inbox.Former)
 	}
 	if l.New { // the owner may write to the old address, or delete this letter, without ever opening it
 		m.rotations.check(m.opener.Contacts, l, l.AfterChange)
@@ -244,7 +244,7 @@ func (m *Mailbox) MarkRead(ctx context.Context, entries []inbox.Entry) error {
 	}
 	var errUnread error
 	for _, e := range entries {
-		errUnread = cmp.Or(errUnread, m.c.inbox.Unmark(e, inbox.Unread))
+		errUnread = cmp.Or(errUnread, m.c.inbox.Marks().Remove(e, inbox.Unread))
 		if !e.IsNew() {
 			mark(e) // it fails only with ErrLater, or when ctx ends
 		}
@@ -279,7 +279,7 @@ func (m *Mailbox) Delete(ctx context.Context, entries []inbox.Entry) error {
 		return inbox.ErrNotDeleted
 	}
 	if err == nil {
-		m.c.inbox.TellOfKeptFiles(entries, m.c.Notify.Warn)
+		m.c.inbox.Files().TellOfKept(entries, m.c.Notify.Warn)
 	}
 	return err
 }

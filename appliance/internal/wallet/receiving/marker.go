@@ -68,7 +68,7 @@ func (m *marker) begin(e inbox.Entry, l letter.Letter) marking {
 	switch {
 	case isTemporary(l.Cause):
 		m.mark(e, l)
-	case !errors.Is(l.Cause, letter.ErrNotLookedUp) && m.inbox.Has(e, inbox.Retry):
+	case !errors.Is(l.Cause, letter.ErrNotLookedUp) && m.inbox.Marks().Has(e, inbox.Retry):
 		k.New, k.unmarks = l.New || l.Cause == nil, true
 	}
 	m.noteError(e, k.Letter)
@@ -88,7 +88,7 @@ func (m *marker) end(k marking) {
 	if !k.unmarks {
 		return
 	}
-	if err := m.inbox.Unmark(k.entry, inbox.Retry); err != nil {
+	if err := m.inbox.Marks().Remove(k.entry, inbox.Retry); err != nil {
 		m.unsaved = cmp.Or(m.unsaved, fmt.Errorf("message %d may be printed again: %w", k.Number, err))
 	}
 }
@@ -114,7 +114,7 @@ func (m *marker) mark(e inbox.Entry, l letter.Letter) {
 		return // nothing was learned that could change the earlier result
 	}
 	sender := did.ID(l.Claimed)
-	if err := m.inbox.MarkUnopened(e, sender); err != nil {
+	if err := m.inbox.Marks().SetUnopened(e, sender); err != nil {
 		m.flags.Notify.Warn("message %d is not tried again, because that cannot be saved: %v; %s", e.Number, err, tryByHand(e.Number, sender))
 		return
 	}
@@ -125,9 +125,9 @@ func (m *marker) mark(e inbox.Entry, l letter.Letter) {
 func (m *marker) noteError(e inbox.Entry, l letter.Letter) {
 	switch {
 	case l.Error == "" && !e.IsNew():
-		m.inbox.Unmark(e, inbox.Failed)
-	case l.Error != "" && (e.IsNew() || m.inbox.Has(e, inbox.Retry)):
-		m.inbox.Mark(e, inbox.Failed)
+		m.inbox.Marks().Remove(e, inbox.Failed)
+	case l.Error != "" && (e.IsNew() || m.inbox.Marks().Has(e, inbox.Retry)):
+		m.inbox.Marks().Set(e, inbox.Failed)
 	}
 }
 
@@ -194,9 +194,9 @@ func (m *marker) formerOwner(e inbox.Entry, l letter.Letter) (contacts.Contact, 
 	}
 	c, ok := m.opener.Contacts.ByFormer(sender)
 	if !ok || !l.New {
-		return c, ok && l.Proved && m.inbox.Has(e, inbox.Former)
+		return c, ok && l.Proved && m.inbox.Marks().Has(e, inbox.Former)
 	}
-	if err := m.inbox.Mark(e, inbox.Former); err != nil {
+	if err := m.inbox.Marks().Set(e, inbox.Former); err != nil {
 		m.flags.Notify.Warn("a later read cannot tell that message %d was first read after the change of %s: %v", e.Number, c.Name, err)
 	}
 	return c, l.Proved

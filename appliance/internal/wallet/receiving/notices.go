@@ -330,7 +330,7 @@ func (a adviser) peek(ctx context.Context, relay *client.Client) (bool, error) {
 	relay.Peek = true
 	relay.MaxEnvelope = 1 << 10 // the beginning of an envelope is enough
 	var saved []string
-	for _, p := range a.inbox.LeftIn(a.mailboxAt(relay)).Parts {
+	for _, p := range a.inbox.Mailboxes().Left(a.mailboxAt(relay)).Parts {
 		saved = append(saved, p.RelayID)
 	}
 	err := relay.WithSaved(saved, func(int64) {}).FetchEach(ctx, a.owner, 0, func(m client.Message) error {

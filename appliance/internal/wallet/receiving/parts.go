@@ -60,7 +60,7 @@ func (g *gatherer) gather(ctx context.Context, drained time.Time, silence time.D
 	}
 	err := g.withInbox(func() error { return g.sortLoose(ctx, drained, silence) })
 	if err != nil && !g.hasWarned && ctx.Err() == nil && !errors.Is(err, errReplaced) {
-		g.Notify.Warn("the parts of files in %s stay as they are: %v", g.inbox.PartsFolder(), err)
+		g.Notify.Warn("the parts of files in %s stay as they are: %v", g.inbox.Loose().Folder(), err)
 	}
 	if g.hasWarned = err != nil; g.hasWarned {
 		g.files.Reset()
@@ -68,9 +68,9 @@ func (g *gatherer) gather(ctx context.Context, drained time.Time, silence time.D
 }
 
 func (g *gatherer) sortLoose(ctx context.Context, drained time.Time, silence time.Duration) error {
-	loose, err := g.inbox.Loose()
+	loose, err := g.inbox.Loose().List()
 	if len(loose) > 0 && g.files.Changed(g.inbox.Folders()...) {
-		loose, err = g.letClaim(ctx, loose, g.inbox.Incomplete, nil)
+		loose, err = g.letClaim(ctx, loose, g.inbox.Claims().Incomplete, nil)
 	}
 	if err != nil || g.flags.Offline {
 		return err
@@ -82,7 +82,7 @@ func (g *gatherer) sortLoose(ctx context.Context, drained time.Time, silence tim
 	}
 	old := countOld(loose, drained, g.roomFor(loose))
 	_, err = g.removeOld(loose[:old])
-	if awaited := g.inbox.Awaited(loose[old:]); len(awaited) == 0 || time.Since(awaited[0].Saved).Abs() >= silence {
+	if awaited := g.inbox.Loose().Awaited(loose[old:]); len(awaited) == 0 || time.Since(awaited[0].Saved).Abs() >= silence {
 		g.tellOfLoose(awaited)
 	}
 	return err
@@ -95,12 +95,12 @@ func (g *gatherer) review(ctx context.Context, atRelay map[string]bool, lacking 
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.withInbox(func() error {
-		loose, err := g.inbox.Loose()
+		loose, err := g.inbox.Loose().List()
 		if err != nil {
 			return err
 		}
 		if len(lacking) > 0 || g.files.Changed(g.inbox.Folders()...) {
-			loose, err = g.letClaim(ctx, loose, g.inbox.Incomplete, lacking)
+			loose, err = g.letClaim(ctx, loose, g.inbox.Claims().Incomplete, lacking)
 		}
 		if err != nil {
 			g.files.Reset()
@@ -125,12 +125,12 @@ func (g *gatherer) makeRoom(ctx context.Context, loose inbox.LooseParts, atRelay
 			loose = loose[old:]
 		}
 	}
-	dropped, _ := g.inbox.Drop(surplus(loose, atRelay, room))
+	dropped, _ := g.inbox.Loose().Drop(surplus(loose, atRelay, room))
 	if len(dropped) == 0 {
 		return len(removed) > 0
 	}
 	if g.dropped.IsZero() {
-		g.Notify.Tell("%s has no room for more parts of files, so they wait at the relay for their message", g.inbox.PartsFolder())
+		g.Notify.Tell("%s has no room for more parts of files, so they wait at the relay for their message", g.inbox.Loose().Folder())
 	}
 	g.dropped = time.Now()
 	return true
@@ -144,7 +144,7 @@ func (g *gatherer) admit(parts []inbox.LeftPart) map[string]bool {
 	if len(parts) == 0 || time.Since(g.dropped) < time.Hour {
 		return nil
 	}
-	loose, _ := g.inbox.Loose() // gather warns of the error
+	loose, _ := g.inbox.Loose().List() // gather warns of the error
 	files, bytes := len(loose), loose.Bytes()
 	room := min(g.roomFor(loose), bytes+inbox.RoomAt(string(g.inbox)).Spare/2)
 	ids := map[string]bool{}
@@ -177,7 +177,7 @@ func (g *gatherer) letClaim(ctx context.Context, loose inbox.LooseParts, seen fu
 		}
 	}
 	err := g.claimAll(ctx, opener, seen)
-	return slices.DeleteFunc(loose, func(p inbox.LoosePart) bool { return !g.inbox.IsLoose(p.ID) }), err
+	return slices.DeleteFunc(loose, func(p inbox.LoosePart) bool { return !g.inbox.Loose().Has(p.ID) }), err
 }
 
 func (a account) offlineOpener() *letter.Opener {
@@ -214,7 +214,7 @@ func (g *gatherer) claim(ctx context.Context, opener *letter.Opener, entries []i
 func (g *gatherer) roomFor(loose inbox.LooseParts) int64 {
 	var free int64
 	if loose.Bytes() > minLooseRoom {
-		free, _, _ = boltfile.FreeAt(g.inbox.PartsFolder()) // a disk that does not tell counts as full
+		free, _, _ = boltfile.FreeAt(g.inbox.Loose().Folder()) // a disk that does not tell counts as full
 	}
 	return looseRoom(loose.Bytes(), free)
 }
@@ -253,25 +253,25 @@ func surplus(loose inbox.LooseParts, atRelay map[string]bool, room int64) (parts
 }
 
 func (g *gatherer) removeOld(parts inbox.LooseParts) (removed inbox.LooseParts, err error) {
-	removed, err = g.inbox.RemoveLoose(parts)
-	if awaited := g.inbox.Awaited(removed); len(awaited) > 0 {
-		g.Notify.Warn("removed %s of parts of files from %s, because their message has not come in a week", awaited.Size(), g.inbox.PartsFolder())
+	removed, err = g.inbox.Loose().Remove(parts)
+	if awaited := g.inbox.Loose().Awaited(removed); len(awaited) > 0 {
+		g.Notify.Warn("removed %s of parts of files from %s, because their message has not come in a week", awaited.Size(), g.inbox.Loose().Folder())
 	}
 	return removed, err
 }
 
 // tellOfLoose says how much waits, if that is more than the user knows. A command says it only once during an upload.
 func (g *gatherer) tellOfLoose(loose inbox.LooseParts) {
-	bytes, reported := loose.Bytes(), g.inbox.ReportedBytes()
+	bytes, reported := loose.Bytes(), g.inbox.Loose().ReportedBytes()
 	g.hasTold.Store(g.hasTold.Load() && len(loose) > 0)
 	if bytes == reported || (bytes > reported && g.hasTold.Load()) {
 		return
 	}
 	if bytes > reported {
 		g.hasTold.Store(true)
-		g.Notify.While("loose parts", g.hasTold.Load).Tell("%s, and are kept for a week", g.inbox.Describe(loose))
+		g.Notify.While("loose parts", g.hasTold.Load).Tell("%s, and are kept for a week", g.inbox.Loose().Describe(loose))
 	}
-	g.inbox.KeepReportedBytes(bytes)
+	g.inbox.Loose().KeepReportedBytes(bytes)
 }
 
 // drains has the time at which the last complete fetch from each relay has begun. It is safe for concurrent use.

@@ -244,7 +244,7 @@ func TestAfterPrintsAnUnprintedMessageAgainIfItsFetchCompletesIt(t *testing.T) {
 	parts, file := r.upload()
 	r.save(parts[0], parts[1], r.letterWith(file))
 	in := inbox.Inbox(r.mail())
-	must(t, in.ShowNew(t.Context(), func(e inbox.Entry) error { return in.Mark(e, inbox.Retry) })) // as a killed read --after does
+	must(t, in.ShowNew(t.Context(), func(e inbox.Entry) error { return in.Marks().Set(e, inbox.Retry) })) // as a killed read --after does
 	stdout, _ := r.fetch(t, "--after 0 --json"+relayWith(t, parts[2]))
 	if got, want := filesIn(t, stdout), "#1 "+oneMissing+" #1 "+scan; got != want {
 		t.Errorf("got %q, want %q", got, want)

@@ -89,7 +89,7 @@ func (r Reading) Show(ctx context.Context, screen Screen) error {
 	d := r.newDisplay(ctx, c, screen, earlier)
 	defer d.finish(ctx)
 	if len(r.Numbers) == 0 {
-		if err := c.withInbox(func() error { return d.saveUnsaved(ctx, folder.UnsavedIDs(), r.Notify.Warn) }); err != nil {
+		if err := c.withInbox(func() error { return d.saveUnsaved(ctx, folder.Marks().UnsavedIDs(), r.Notify.Warn) }); err != nil {
 			return err
 		}
 	}

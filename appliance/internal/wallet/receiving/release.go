@@ -116,7 +116,7 @@ func (v *visit) looseAmong(parts []inbox.LeftPart) []inbox.LeftPart {
 
 // due returns the parts that letters have claimed, and the others that must not wait for their letter.
 func (v *visit) due() (claimed, due []inbox.LeftPart, err error) {
-	isClaimed, err := v.inbox.Claimed(v.left.IDs())
+	isClaimed, err := v.inbox.Claims().Claimed(v.left.IDs())
 	if err != nil {
 		return nil, nil, err
 	}
@@ -157,7 +157,7 @@ func (v *visit) take(ctx context.Context, parts []inbox.LeftPart) error {
 		return nil
 	}
 	err := v.withInbox(func() (err error) {
-		parts, err = v.inbox.Take(slices.DeleteFunc(slices.Clone(parts), v.isUnseen))
+		parts, err = v.inbox.Loose().Take(slices.DeleteFunc(slices.Clone(parts), v.isUnseen))
 		return err
 	})
 	switch {

@@ -44,7 +44,7 @@ type round struct {
 
 // startRound begins the lookups for the unopened letters. The caller must call close.
 func (d *display) startRound(ctx context.Context) *round {
-	letters, err := d.unopened.Get(d.inbox.Unopened, d.inbox.Folders()...)
+	letters, err := d.unopened.Get(d.inbox.Marks().Unopened, d.inbox.Folders()...)
 	if err != nil && !d.listFailed {
 		d.flags.Notify.Warn("messages that have not opened cannot be tried again: %v", err)
 	}
@@ -68,7 +68,7 @@ func (d *display) startRound(ctx context.Context) *round {
 
 // addCompleted adds the letters that late parts have completed since the start of the round.
 func (r *round) addCompleted() {
-	marked, _ := r.display.inbox.Unopened() // startRound has warned of the error
+	marked, _ := r.display.inbox.Marks().Unopened() // startRound has warned of the error
 	for _, u := range marked {
 		if u.IsCompleted { // the round may know it by an earlier mark
 			r.letters = append(slices.DeleteFunc(r.letters, func(known inbox.Unopened) bool { return known.ID == u.ID }), u)
@@ -94,7 +94,7 @@ func (r *round) show(ctx context.Context) error {
 		_, err := senders.party(u.Sender)
 		return r.keeps(u, err)
 	})
-	return r.display.inbox.ShowUnopened(ctx, due, func(u inbox.Unopened) error {
+	return r.display.inbox.Marks().ShowUnopened(ctx, due, func(u inbox.Unopened) error {
 		l := r.display.open(u.Entry, senders)
 		switch {
 		case ctx.Err() != nil:
@@ -144,7 +144,7 @@ func (r *round) finish(ctx context.Context, show func() error) error {
 		}
 	}
 	if isLong && len(r.failed) > 0 && r.senders.wereSlow() {
-		r.display.inbox.NoteWait() // after a failure, the next read waits again
+		r.display.inbox.Marks().NoteWait() // after a failure, the next read waits again
 	}
 	for _, u := range r.letters {
 		r.failed = append(r.failed, failure{u, errors.New("its lookup is slow")})
@@ -157,7 +157,7 @@ func (r *round) finish(ctx context.Context, show func() error) error {
 func (r *round) mayWaitLong() bool {
 	isLongAgo := func(t time.Time) bool { return time.Since(t).Abs() > longWaitInterval }
 	isOverdue := slices.ContainsFunc(r.letters, func(u inbox.Unopened) bool { return isLongAgo(u.Since) })
-	return isLongAgo(r.display.inbox.Waited()) && (r.display.shown == 0 || isOverdue)
+	return isLongAgo(r.display.inbox.Marks().Waited()) && (r.display.shown == 0 || isOverdue)
 }
 
 // pauseAfter returns the time until the next round of --follow: a quarter of the time that the latest letter has waited.

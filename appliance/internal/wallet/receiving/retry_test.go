@@ -44,7 +44,7 @@ func displayWithUnopened(t *testing.T, node *downNode, method string, count int)
 		wallettest.WantError(t, store.Save(client.Message{Envelope: fmt.Sprint(i)}), "")
 	}
 	wallettest.WantError(t, errors.Join(store.Sync(), in.ShowNew(t.Context(), func(e inbox.Entry) error {
-		return in.MarkUnopened(e, did.ID(fmt.Sprintf("did:%s:s%d", method, e.Number)))
+		return in.Marks().SetUnopened(e, did.ID(fmt.Sprintf("did:%s:s%d", method, e.Number)))
 	})), "")
 	var f FetchFlags
 	f.Notify = notice.Print
@@ -73,7 +73,7 @@ func TestARoundCostsLittleForAnyNumberOfLetters(t *testing.T) {
 	node := &downNode{}
 	d := displayWithUnopened(t, node, "cid", 60)
 	tryAll(t, d)
-	left, _ := d.inbox.Unopened()
+	left, _ := d.inbox.Marks().Unopened()
 	if got := node.calls.Load(); got < 1 || got >= maxRoundFailures+maxAtOnce || len(left) != 60 {
 		t.Errorf("%d lookups, and %d letters are left; want about %d, and all 60", got, len(left), maxRoundFailures)
 	}
@@ -103,7 +103,7 @@ func TestNoLetterEndsWithoutALastTry(t *testing.T) {
 				senders := r.senders.asker(0)
 				for _, u := range r.letters {
 					if _, err := senders.party(u.Sender); !r.keeps(u, err) {
-						wallettest.WantError(t, d.inbox.Unmark(u.Entry, inbox.Retry), "")
+						wallettest.WantError(t, d.inbox.Marks().Remove(u.Entry, inbox.Retry), "")
 					}
 				}
 				r.close()
@@ -111,7 +111,7 @@ func TestNoLetterEndsWithoutALastTry(t *testing.T) {
 					t.Errorf("a read without --look-up still says %q", said)
 				}
 			}
-			if left, _ := d.inbox.Unopened(); int(node.calls.Load()) != want || len(left) != 30-want {
+			if left, _ := d.inbox.Marks().Unopened(); int(node.calls.Load()) != want || len(left) != 30-want {
 				t.Errorf("did:%s: %d lookups leave %d letters, want %d and %d", method, node.calls.Load(), len(left), want, 30-want)
 			}
 		})

@@ -114,11 +114,11 @@ func TestAMessageThatIsDeletedMeanwhileGetsNoSummary(t *testing.T) {
 	mail := inbox.Inbox(r.mail())
 	seen, err := mail.Seen()
 	must(t, err)
-	mail.KeepSummary(seen[0], []byte("early"))
+	mail.Caches().KeepSummary(seen[0], []byte("early"))
 	r.wantSummaries(1)
 	_, err = (&letter.Opener{Inbox: mail}).Delete(t.Context(), seen)
 	must(t, err)
 	r.wantSummaries(0)
-	mail.KeepSummary(seen[0], []byte("late"))
+	mail.Caches().KeepSummary(seen[0], []byte("late"))
 	r.wantSummaries(0)
 }

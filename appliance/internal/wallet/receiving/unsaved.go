@@ -18,7 +18,7 @@ func (d *display) saveUnsaved(ctx context.Context, ids map[string]bool, warn fun
 	if len(ids) == 0 {
 		return nil
 	}
-	entries, err := d.inbox.SeenIf(func(e inbox.Entry) bool { return ids[e.ID] && d.inbox.Has(e, inbox.Unsaved) })
+	entries, err := d.inbox.SeenIf(func(e inbox.Entry) bool { return ids[e.ID] && d.inbox.Marks().Has(e, inbox.Unsaved) })
 	opener, failures := d.openerWith(d.senders.asker(0)), 0
 	for _, i := range rand.Perm(len(entries)) {
 		if failures == maxRoundFailures || ctx.Err() != nil {
@@ -26,8 +26,8 @@ func (d *display) saveUnsaved(ctx context.Context, ids map[string]bool, warn fun
 		}
 		e := entries[i]
 		_, failed := opener.Open(e)
-		if !d.inbox.Has(e, inbox.Unsaved) {
-			d.inbox.MarkCompleted(e) // without it, the files are still saved
+		if !d.inbox.Marks().Has(e, inbox.Unsaved) {
+			d.inbox.Marks().SetCompleted(e) // without it, the files are still saved
 			continue
 		}
 		if failures++; failed != nil {
@@ -48,7 +48,7 @@ func (d *display) followSaving(ctx context.Context, c collector, isChosen func(i
 			next = time.Now().Add(max(minSavePause, 10*time.Since(start)))
 		}
 		err := show()
-		unsaved = d.inbox.UnsavedIDs()
+		unsaved = d.inbox.Marks().UnsavedIDs()
 		maps.DeleteFunc(unsaved, func(id string, _ bool) bool { return !isChosen(id) })
 		return err
 	})

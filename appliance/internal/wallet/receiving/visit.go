@@ -44,7 +44,7 @@ type visit struct {
 
 // run fetches the messages after a cursor, and returns the next one.
 func (v *visit) run(ctx context.Context, mailbox string, from cursor, wait time.Duration) (cursor, error) {
-	saved := v.inbox.LeftIn(mailbox)
+	saved := v.inbox.Mailboxes().Left(mailbox)
 	before := cmp.Or(from.unsaved, &saved)
 	v.left.Parts = slices.Clone(before.Parts)
 	v.sorter.store.TakesPart = v.takesPart
@@ -66,7 +66,7 @@ func (v *visit) run(ctx context.Context, mailbox string, from cursor, wait time.
 		v.sorter.store.MarkUsed()
 	}
 	next := cursor{after: v.sorter.after, since: from.since, isUnmarked: from.isUnmarked || !slices.Equal(before.Parts, v.left.Parts)}
-	if !slices.Equal(saved.Parts, v.left.Parts) && v.withInboxFolder(func() error { return v.inbox.KeepLeft(mailbox, v.left) }) != nil {
+	if !slices.Equal(saved.Parts, v.left.Parts) && v.withInboxFolder(func() error { return v.inbox.Mailboxes().KeepLeft(mailbox, v.left) }) != nil {
 		next.unsaved = &v.left // another command repeats the downloads
 	}
 	// While parts keep coming, the round trip would leave the line idle, and their letter makes it needless.
@@ -134,7 +134,7 @@ func (v *visit) pass(ctx context.Context, after string, wait time.Duration) erro
 	v.left.Parts = slices.DeleteFunc(v.left.Parts, func(p inbox.LeftPart) bool { return p.ID == "" })
 	if err == nil && after == "" && slices.ContainsFunc(v.left.Parts, v.isUnseen) { // another computer has taken them
 		gone := slices.DeleteFunc(slices.Clone(v.left.Parts), func(p inbox.LeftPart) bool { return v.seen[p.RelayID] })
-		v.withInbox(func() error { return v.inbox.NoteGone(gone) }) // after a failure, the owner is only told without need
+		v.withInbox(func() error { return v.inbox.Loose().NoteGone(gone) }) // after a failure, the owner is only told without need
 		v.left.Parts = slices.DeleteFunc(v.left.Parts, v.isUnseen)
 	}
 	return err
@@ -192,8 +192,8 @@ func (v *visit) holds(e inbox.Entry, envelope string) bool {
 		return false
 	}
 	v.sorter.Sync() // the pickup reports the error
-	lacking := slices.DeleteFunc(slices.Clone(ids), v.inbox.IsLoose)
-	isClaimed, _ := v.inbox.Claimed(lacking) // release reports the error
+	lacking := slices.DeleteFunc(slices.Clone(ids), v.inbox.Loose().Has)
+	isClaimed, _ := v.inbox.Claims().Claimed(lacking) // release reports the error
 	if len(slices.DeleteFunc(lacking, isClaimed)) == 0 || v.sorter.store.WasDeleted(e) {
 		return false
 	}
@@ -206,7 +206,7 @@ func (v *visit) holds(e inbox.Entry, envelope string) bool {
 // isUnseen reports whether the last pass has not shown that a part is at the relay. Its id may then be another message's.
 func (v *visit) isUnseen(p inbox.LeftPart) bool { return !v.seen[p.RelayID] }
 
-func (v *visit) isLoose(p inbox.LeftPart) bool { return v.inbox.IsLoose(p.ID) }
+func (v *visit) isLoose(p inbox.LeftPart) bool { return v.inbox.Loose().Has(p.ID) }
 
 // review lets the letters claim, and keeps the loose parts within their bound. It reports whether it has removed any.
 func (v *visit) review(ctx context.Context, isFull bool) (hasFreed bool) {
@@ -215,7 +215,7 @@ func (v *visit) review(ctx context.Context, isFull bool) (hasFreed bool) {
 	}
 	atRelay := map[string]bool{}
 	v.lacking = map[string]claimant{}
-	isClaimed, _ := v.inbox.Claimed(v.left.IDs()) // release reports the error
+	isClaimed, _ := v.inbox.Claims().Claimed(v.left.IDs()) // release reports the error
 	for _, p := range v.left.Parts {
 		atRelay[p.ID] = atRelay[p.ID] || v.seen[p.RelayID]
 		if !p.IsDeclined && !isClaimed(p.ID) && !v.isLoose(p) {

@@ -27,11 +27,11 @@ func (r *reader) twin() *reader {
 // ageLeft makes the parts that are left at a relay older.
 func (r *reader) ageLeft(relay *flakyRelay, d time.Duration) {
 	in, mailbox := inbox.Inbox(r.mail()), string(r.DID())+" "+relay.url
-	left := in.LeftIn(mailbox)
+	left := in.Mailboxes().Left(mailbox)
 	for i, p := range left.Parts {
 		left.Parts[i].Fetched = p.Fetched.Add(-d)
 	}
-	must(r.t, in.KeepLeft(mailbox, left))
+	must(r.t, in.Mailboxes().KeepLeft(mailbox, left))
 }
 
 func (r *reader) account(t *testing.T) account {
@@ -246,11 +246,11 @@ func TestAPartThatAnotherCommandHasTakenIsNotDropped(t *testing.T) {
 	parts, _ := r.upload()
 	r.save(parts...)
 	in := inbox.Inbox(r.mail())
-	_, err := in.Take([]inbox.LeftPart{{ID: r.idOf(parts[1])}})
+	_, err := in.Loose().Take([]inbox.LeftPart{{ID: r.idOf(parts[1])}})
 	must(t, err)
-	loose, err := in.Loose()
+	loose, err := in.Loose().List()
 	must(t, err)
-	_, err = in.Drop(loose)
+	_, err = in.Loose().Drop(loose)
 	must(t, err)
 	r.wantNames(t, "parts/*-*-*", 1)
 	r.wantNames(t, "parts/"+r.idOf(parts[1]), 1)

@@ -94,7 +94,7 @@ func (d Delete) Run(ctx context.Context) error {
 		return cli.Temporary(inbox.ErrNotDeleted)
 	}
 	if err == nil {
-		folder.TellOfKeptFiles(entries, notice.Func(notice.Print).Tell)
+		folder.Files().TellOfKept(entries, notice.Func(notice.Print).Tell)
 	}
 	copies := 0
 	if err == nil && d.OlderThan > 0 {
