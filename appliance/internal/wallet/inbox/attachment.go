@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
@@ -19,15 +18,6 @@ const (
 	filesFolder  = "files"
 	maxNamesakes = 1000
 )
-
-// Files finds and removes the attachments that are saved in the inbox.
-type Files struct{ in Inbox }
-
-// Files returns the saved attachments of the inbox.
-func (in Inbox) Files() Files { return Files{in} }
-
-// Of returns the default folder for the attachments of an entry.
-func (s Files) Of(e Entry) string { return s.in.path(filesFolder, strconv.Itoa(e.Number)) }
 
 // Attachment is what a letter says of an attachment, without the content.
 type Attachment struct {

@@ -23,9 +23,6 @@ const partsSuffix = ".parts"
 // claimedFile lists the ids of all parts that letters have claimed. A copy of one is not saved, and belongs to no letter.
 const claimedFile = "claimed"
 
-// maxSingleLookups is the number of links up to which looking for each is cheaper than listing the loose parts.
-const maxSingleLookups = 1000
-
 // Claims finds the parts of letters, in a time that depends on their links and not on the size of the inbox.
 type Claims struct {
 	// Lacks, unless it is nil, is called for each part that a letter still lacks after Claim.
@@ -195,25 +192,6 @@ func (c *Claims) unclaimed(wanted map[string]bool) (partSet, error) {
 	return found, nil
 }
 
-// among returns the loose parts that have one of the ids.
-func (l Loose) among(ids map[string]bool) (partSet, error) {
-	found := partSet{}
-	if len(ids) > maxSingleLookups {
-		loose, err := l.listIf(func(e Entry) bool { return ids[e.ID] })
-		for _, e := range loose {
-			found[e.ID] = e
-		}
-		return found, err
-	}
-	for id := range ids {
-		path := l.in.path(partsFolder, id)
-		if stat, err := os.Lstat(path); err == nil && stat.Mode().IsRegular() {
-			found[id] = Entry{ID: id, Path: path}
-		}
-	}
-	return found, nil
-}
-
 // take moves parts into the folder of a letter, and remembers them.
 func (c *Claims) take(letter Entry, parts partSet) error {
 	if len(parts) == 0 {
@@ -252,4 +230,15 @@ func (c *Claims) note(parts partSet) error {
 		return err
 	}
 	return c.log().add([]byte("\n"+strings.Join(ids, "\n")), true)
+}
+
+// partsOrLoose returns the parts of a letter, and those that it could claim. It needs no free space.
+func (c *Claims) partsOrLoose(letter Entry, files [][]didcrypt.PartLink) (partSet, error) {
+	parts := c.heldBy(letter)
+	if len(files) == 0 {
+		return parts, nil
+	}
+	found, err := c.unclaimed(idsWithout(idsOf(files), nil))
+	maps.Copy(parts, found)
+	return parts, err
 }

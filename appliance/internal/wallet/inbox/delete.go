@@ -8,11 +8,9 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
-	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/storage/durable"
 )
@@ -133,17 +131,6 @@ func (d deletion) rememberOrEmpty(isChosen func(Entry) bool, removeFiles func(En
 	return nil
 }
 
-// partsOrLoose returns the parts of a letter, and those that it could claim. It needs no free space.
-func (c *Claims) partsOrLoose(letter Entry, files [][]didcrypt.PartLink) (partSet, error) {
-	parts := c.heldBy(letter)
-	if len(files) == 0 {
-		return parts, nil
-	}
-	found, err := c.unclaimed(idsWithout(idsOf(files), nil))
-	maps.Copy(parts, found)
-	return parts, err
-}
-
 // removeParts removes parts of a letter and their folder, and adds them to removed.
 func (d deletion) removeParts(letter Entry, parts, removed partSet) error {
 	for id, part := range parts {
@@ -158,22 +145,6 @@ func (d deletion) removeParts(letter Entry, parts, removed partSet) error {
 		removed[id] = part
 	}
 	return owned.RemoveAll(d.in.Claims().folderOf(letter))
-}
-
-// addDurably returns nil once recordFile is on the disk, with the chosen entries of seen/.
-func (r record) addDurably(isChosen func(Entry) bool) error {
-	_, unrecorded, err := r.history()
-	if err != nil {
-		return err
-	}
-	if err := r.add(slices.DeleteFunc(unrecorded, func(e Entry) bool { return !isChosen(e) })); err != nil {
-		return err
-	}
-	f, err := owned.OpenFile(r.in.path(recordFile), os.O_RDWR)
-	if err != nil {
-		return err
-	}
-	return cmp.Or(f.Sync(), f.Close(), paths.SyncFolder(string(r.in)))
 }
 
 // removeTraces removes the late copies, the marks, the summaries and the senders' keys of the envelopes with these ids.

@@ -323,3 +323,26 @@ func (in Inbox) Folders() []string {
 func (in Inbox) path(names ...string) string {
 	return filepath.Join(append([]string{string(in)}, names...)...)
 }
+
+// HasNew reports whether there is an entry that has not been shown, or only without its content. It writes nothing.
+func (in Inbox) HasNew() bool {
+	waiting, _ := in.waiting() // a folder that cannot be read has nothing to show
+	marks, _ := in.Marks().retries()
+	return len(waiting) > 0 || len(marks) > 0
+}
+
+// readCount returns the number in a file, or 0 if that is missing or damaged.
+func (in Inbox) readCount(name string) int64 {
+	text, _ := os.ReadFile(in.path(name))
+	count, _ := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
+	return count
+}
+
+// keepCount saves a number in a file, if it can. A failure only repeats a conversion or a notice.
+func (in Inbox) keepCount(name string, count int64) {
+	if count == 0 {
+		owned.RemoveAll(in.path(name))
+	} else {
+		owned.ReplaceFile(in.path(name), strconv.AppendInt(nil, count, 10))
+	}
+}

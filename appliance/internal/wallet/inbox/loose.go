@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
 	"github.com/holdmail/holdmail/storage/durable"
@@ -19,6 +19,9 @@ const (
 	// reportedFile has the size of the loose parts that the owner knows of, in bytes.
 	reportedFile = "parts-reported"
 )
+
+// maxSingleLookups is the number of links up to which looking for each is cheaper than listing the loose parts.
+const maxSingleLookups = 1000
 
 // Loose keeps the parts that no letter has claimed.
 type Loose struct{ in Inbox }
@@ -96,22 +99,6 @@ func (l Loose) ReportedBytes() int64 { return l.in.readCount(reportedFile) }
 // KeepReportedBytes saves the size of the loose parts that the owner knows of.
 func (l Loose) KeepReportedBytes(bytes int64) { l.in.keepCount(reportedFile, bytes) }
 
-// readCount returns the number in a file, or 0 if that is missing or damaged.
-func (in Inbox) readCount(name string) int64 {
-	text, _ := os.ReadFile(in.path(name))
-	count, _ := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
-	return count
-}
-
-// keepCount saves a number in a file, if it can. A failure only repeats a conversion or a notice.
-func (in Inbox) keepCount(name string, count int64) {
-	if count == 0 {
-		owned.RemoveAll(in.path(name))
-	} else {
-		owned.ReplaceFile(in.path(name), strconv.AppendInt(nil, count, 10))
-	}
-}
-
 // Describe tells the owner of loose parts. It holds after any fetch, because a wallet cannot tell an upload from junk.
 func (l Loose) Describe(parts LooseParts) string {
 	return fmt.Sprintf("%s of parts of files wait in %s for their message", parts.Size(), l.Folder())
@@ -126,4 +113,26 @@ func (l Loose) Explain(err error) error {
 		return fmt.Errorf("%w; %s", err, l.Describe(parts))
 	}
 	return err
+}
+
+// Has reports whether the inbox has a part that no letter has claimed.
+func (l Loose) Has(id string) bool { return paths.IsTaken(l.in.path(partsFolder, id)) }
+
+// among returns the loose parts that have one of the ids.
+func (l Loose) among(ids map[string]bool) (partSet, error) {
+	found := partSet{}
+	if len(ids) > maxSingleLookups {
+		loose, err := l.listIf(func(e Entry) bool { return ids[e.ID] })
+		for _, e := range loose {
+			found[e.ID] = e
+		}
+		return found, err
+	}
+	for id := range ids {
+		path := l.in.path(partsFolder, id)
+		if stat, err := os.Lstat(path); err == nil && stat.Mode().IsRegular() {
+			found[id] = Entry{ID: id, Path: path}
+		}
+	}
+	return found, nil
 }

@@ -5,9 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 )
@@ -103,4 +106,20 @@ func (in Inbox) syncNames() error {
 		return err
 	}
 	return paths.SyncFolder(in.path(newFolder))
+}
+
+// addDurably returns nil once recordFile is on the disk, with the chosen entries of seen/.
+func (r record) addDurably(isChosen func(Entry) bool) error {
+	_, unrecorded, err := r.history()
+	if err != nil {
+		return err
+	}
+	if err := r.add(slices.DeleteFunc(unrecorded, func(e Entry) bool { return !isChosen(e) })); err != nil {
+		return err
+	}
+	f, err := owned.OpenFile(r.in.path(recordFile), os.O_RDWR)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(f.Sync(), f.Close(), paths.SyncFolder(string(r.in)))
 }

@@ -42,13 +42,6 @@ func (m Marks) UnreadIDs() map[string]bool {
 	return withSuffix(m.in.path(unopenedFolder), unreadSuffix)
 }
 
-// HasNew reports whether there is an entry that has not been shown, or only without its content. It writes nothing.
-func (in Inbox) HasNew() bool {
-	waiting, _ := in.waiting() // a folder that cannot be read has nothing to show
-	marks, _ := in.Marks().retries()
-	return len(waiting) > 0 || len(marks) > 0
-}
-
 // Unopened returns the entries in seen/ that have the mark Retry, by their numbers. It removes that mark of deleted messages.
 func (m Marks) Unopened() (unopened []Unopened, err error) {
 	marks, err := m.retries()

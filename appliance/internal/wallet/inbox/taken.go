@@ -1,76 +1,21 @@
 package inbox
 
 import (
-	"encoding/json"
 	"os"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/storage/filelock"
 )
 
 const (
-	// leftFolder has a file for each mailbox in which this computer has left parts.
-	leftFolder = "left"
 	// takenFile lists the loose parts that this computer has removed from a relay.
 	takenFile = "parts-taken"
 	// goneFile lists the loose parts that were left at a relay, and have gone from there.
 	goneFile = "parts-gone"
 )
-
-// Left is what this computer has left in one mailbox. Losing it only repeats downloads.
-type Left struct {
-	Parts []LeftPart `json:"parts"` // in the order of the relay
-}
-
-// IDs returns the id of each part.
-func (l Left) IDs() (ids []string) {
-	for _, p := range l.Parts {
-		ids = append(ids, p.ID)
-	}
-	return ids
-}
-
-// LeftPart is a part that this computer has downloaded, and has not removed from the relay. The inbox may lack it.
-type LeftPart struct {
-	ID       string    `json:"id"`
-	RelayID  string    `json:"relayId"`
-	Bytes    int64     `json:"bytes"`
-	Received time.Time `json:"received"` // by the relay's clock
-	Fetched  time.Time `json:"fetched"`
-
-	// These are set for a stranger's message that waits for room on the disk.
-	IsDeclined bool   `json:"declined,omitempty"`
-	Sender     string `json:"sender,omitempty"` // from SenderKey; it may be only claimed
-	IsProved   bool   `json:"proved,omitempty"`
-}
-
-// SenderKey stands for a DID in little room.
-func SenderKey(id did.ID) string { return keyOf(string(id.Canonical())) }
-
-// Left returns what KeepLeft has saved for a mailbox, which may have any name. A damaged file counts as missing.
-func (m Mailboxes) Left(mailbox string) (left Left) {
-	text, err := os.ReadFile(m.file(leftFolder, mailbox))
-	if err != nil || json.Unmarshal(text, &left) != nil {
-		return Left{}
-	}
-	return left
-}
-
-// KeepLeft saves what is left in a mailbox. Without parts, it saves nothing.
-func (m Mailboxes) KeepLeft(mailbox string, left Left) error {
-	if len(left.Parts) == 0 {
-		return owned.RemoveAll(m.file(leftFolder, mailbox))
-	}
-	return keepForMailbox(m, leftFolder, mailbox, left)
-}
-
-// Has reports whether the inbox has a part that no letter has claimed.
-func (l Loose) Has(id string) bool { return paths.IsTaken(l.in.path(partsFolder, id)) }
 
 // Take returns those of the parts that are loose. They may then be removed from their relay: they are on the disk, and
 // no Drop removes them.

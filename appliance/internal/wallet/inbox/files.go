@@ -9,11 +9,21 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
 )
+
+// Files finds and removes the attachments that are saved in the inbox.
+type Files struct{ in Inbox }
+
+// Files returns the saved attachments of the inbox.
+func (in Inbox) Files() Files { return Files{in} }
+
+// Of returns the default folder for the attachments of an entry.
+func (s Files) Of(e Entry) string { return s.in.path(filesFolder, strconv.Itoa(e.Number)) }
 
 // remove removes the attachments of an entry. The files that the user has changed or added stay.
 func (s Files) remove(e Entry, letters Letters) error {
