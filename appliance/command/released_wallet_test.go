@@ -25,7 +25,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/tests/proxytest"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 )
 
 func TestReleasedPhraseGivesTheSameIdentity(t *testing.T) {
@@ -480,11 +480,11 @@ func (h releasedHome) onlySummary(t testing.TB) string {
 }
 
 // onlyRow returns the only message in the mail folder, as holdmail inbox lists it.
-func (h releasedHome) onlyRow(t testing.TB) letter.Letter {
+func (h releasedHome) onlyRow(t testing.TB) opening.Message {
 	t.Helper()
 	owner, err := identity.Open(h.config("identity.json"))
 	must(t, err)
-	opener := letter.Opener{Inbox: inbox.Inbox(h.config("identity.mail")), Secrets: wallet.SecretsOf(owner), MaxBytes: 1 << 20}
+	opener := opening.Opener{Inbox: inbox.Inbox(h.config("identity.mail")), Secrets: wallet.SecretsOf(owner), MaxBytes: 1 << 20}
 	entries, err := opener.Inbox.Seen()
 	if err != nil || len(entries) != 1 {
 		t.Fatalf("entries = %+v, %v; want one", entries, err)

@@ -11,7 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 )
 
 // maxNumbered is the size limit of an envelope that is named by its number, in bytes. No larger one opens.
@@ -63,35 +63,35 @@ func (f MailFlags) Numbered(folder inbox.Inbox, wanted ...Number) ([]inbox.Entry
 }
 
 // OfflineOpener returns an Opener for the mail of owner that looks up no sender.
-func OfflineOpener(owner *identity.Identity, folder inbox.Inbox, book contacts.Book) *letter.Opener {
-	return &letter.Opener{Inbox: folder, Secrets: SecretsOf(owner), Contacts: book, MaxBytes: maxNumbered,
-		Lookup: func(did.ID) (did.Party, error) { return did.Party{}, letter.ErrNotLookedUp }}
+func OfflineOpener(owner *identity.Identity, folder inbox.Inbox, book contacts.Book) *opening.Opener {
+	return &opening.Opener{Inbox: folder, Secrets: SecretsOf(owner), Contacts: book, MaxBytes: maxNumbered,
+		Lookup: func(did.ID) (did.Party, error) { return did.Party{}, opening.ErrNotLookedUp }}
 }
 
-// ProvedLetter returns the message that read has printed with a number, or an error if its sender is not proved. It
+// ProvedMessage returns the message that read has printed with a number, or an error if its sender is not proved. It
 // uses no network, and saves nothing.
-func (f CorrespondentFlags) ProvedLetter(number Number) (letter.Letter, error) {
+func (f CorrespondentFlags) ProvedMessage(number Number) (opening.Message, error) {
 	owner, err := OpenAddress(f.Identity, f.Notify)
 	if err != nil {
-		return letter.Letter{}, err
+		return opening.Message{}, err
 	}
 	folder, err := f.Inbox()
 	if err != nil {
-		return letter.Letter{}, err
+		return opening.Message{}, err
 	}
 	seen, err := f.Numbered(folder, number)
 	if err != nil {
-		return letter.Letter{}, err
+		return opening.Message{}, err
 	}
 	book, _ := f.ReadBook() // The caller reads the contacts too, and reports the error.
-	l := OfflineOpener(owner, folder, book).Peek(seen[0])
+	msg := OfflineOpener(owner, folder, book).Peek(seen[0])
 	switch {
-	case l.Error != "":
-		return letter.Letter{}, fmt.Errorf("the sender of message %d is not proved, because the message does not open: %s", number, displayname.Line(l.Error))
-	case l.Claimed == "" && !l.Proved:
-		return letter.Letter{}, fmt.Errorf("the sender of message %d is not proved: the message is anonymous", number)
-	case !l.Proved:
-		return letter.Letter{}, fmt.Errorf("the sender of message %d is not proved, so somebody else may have written it: if you know the sender's DID from elsewhere, give that instead", number)
+	case msg.Error != "":
+		return opening.Message{}, fmt.Errorf("the sender of message %d is not proved, because the message does not open: %s", number, displayname.Line(msg.Error))
+	case msg.Claimed == "" && !msg.Proved:
+		return opening.Message{}, fmt.Errorf("the sender of message %d is not proved: the message is anonymous", number)
+	case !msg.Proved:
+		return opening.Message{}, fmt.Errorf("the sender of message %d is not proved, so somebody else may have written it: if you know the sender's DID from elsewhere, give that instead", number)
 	}
-	return l, nil
+	return msg, nil
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 )
 
 // penPal is a person who uses send and read.
@@ -84,10 +84,10 @@ func (p *penPal) fails(t testing.TB, code int, reason string, args ...string) {
 	}
 }
 
-func (p *penPal) read(t testing.TB, flags ...string) (letters []letter.Letter) {
+func (p *penPal) read(t testing.TB, flags ...string) (letters []opening.Message) {
 	t.Helper()
 	for line := range strings.Lines(p.must(t, append([]string{"read", "--json"}, flags...)...)) {
-		var l letter.Letter
+		var l opening.Message
 		if err := json.Unmarshal([]byte(line), &l); err != nil {
 			t.Fatalf("%v: %s", err, line)
 		}
@@ -97,7 +97,7 @@ func (p *penPal) read(t testing.TB, flags ...string) (letters []letter.Letter) {
 }
 
 // reads checks the texts that read prints. That of an envelope that does not open is "?".
-func (p *penPal) reads(t testing.TB, want string, flags ...string) []letter.Letter {
+func (p *penPal) reads(t testing.TB, want string, flags ...string) []opening.Message {
 	t.Helper()
 	letters, texts := p.read(t, flags...), []string{}
 	for _, l := range letters {

@@ -38,7 +38,7 @@ func importers() map[string][]string {
 		"golang.org/x/sync":                         {},
 		"golang.org/x/sys":                          {},
 		"golang.org/x/term":                         {"appliance/internal/cli"},
-		"golang.org/x/text":                         {"storage/durable", "appliance/internal/relay/api/payloads", "appliance/internal/hooks/conch", "appliance/internal/home/atlogin", "appliance/internal/cli/contacts", "appliance/internal/wallet/folder", "appliance/internal/wallet/inboxcmd", "appliance/internal/wallet/letter"},
+		"golang.org/x/text":                         {"storage/durable", "appliance/internal/relay/api/payloads", "appliance/internal/hooks/conch", "appliance/internal/home/atlogin", "appliance/internal/cli/contacts", "appliance/internal/wallet/folder", "appliance/internal/wallet/inboxcmd", "appliance/internal/wallet/opening"},
 		"golang.org/x/time":                         {"ratelimit", "appliance/internal/network/resolve", "appliance/internal/wallet/receiving"},
 		"pgregory.net/rapid":                        {"storage/storagetest"},
 	}

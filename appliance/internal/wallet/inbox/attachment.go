@@ -19,16 +19,16 @@ const (
 	maxNamesakes = 1000
 )
 
-// Attachment is what a letter says of an attachment, without the content.
+// Attachment is what a message says of an attachment, without the content.
 type Attachment struct {
 	Inbox    Inbox
-	Letter   Entry
-	Index    int       // among the attachments of the letter
+	Entry    Entry
+	Index    int       // among the attachments of the message
 	Name     string    // the name that the sender wants
 	Modified time.Time // by the sender's word; zero for none
 }
 
-// Inline is an attachment that is in the envelope of its letter.
+// Inline is an attachment that is in the envelope of its message.
 type Inline struct {
 	Attachment
 	Content []byte
@@ -64,7 +64,7 @@ func (a Inline) Find(folder string) string { return a.find(folder, hasContent(a.
 
 func (a Attachment) namesake(n int) string { return namesake(a.Name, n) }
 
-// find looks beyond as many missing files as the letter has earlier attachments, each of which may have had the same name.
+// find looks beyond as many missing files as the message has earlier attachments, each of which may have had the same name.
 func (a Attachment) find(folder string, holds holdsFunc) string {
 	if path := findNamesake(folder, a.namesake, a.Index, holds); path != "" {
 		return path
@@ -75,7 +75,7 @@ func (a Attachment) find(folder string, holds holdsFunc) string {
 // findFormer returns the path at which an earlier release has saved the attachment under another name, or "".
 func (a Attachment) findFormer(folder string, gaps int, holds holdsFunc) string {
 	former := func(n int) string { return formerNamesake(a.Name, n) }
-	if a.Letter.IsNew() || former(2) == a.namesake(2) {
+	if a.Entry.IsNew() || former(2) == a.namesake(2) {
 		return ""
 	}
 	return findNamesake(folder, former, gaps, holds)

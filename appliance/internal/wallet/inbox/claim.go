@@ -16,17 +16,17 @@ import (
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
-// partsSuffix follows the id of a letter in the name of the folder with the parts that it has claimed. That folder is in
+// partsSuffix follows the id of a message in the name of the folder with the parts that it has claimed. That folder is in
 // senders/, so that each release's Delete removes it.
 const partsSuffix = ".parts"
 
-// claimedFile lists the ids of all parts that letters have claimed. A copy of one is not saved, and belongs to no letter.
+// claimedFile lists the ids of all parts that messages have claimed. A copy of one is not saved, and belongs to no message.
 const claimedFile = "claimed"
 
-// Claims finds the parts of letters, in a time that depends on their links and not on the size of the inbox.
+// Claims finds the parts of messages, in a time that depends on their links and not on the size of the inbox.
 type Claims struct {
-	// Lacks, unless it is nil, is called for each part that a letter still lacks after Claim.
-	Lacks func(letter Entry, part string)
+	// Lacks, unless it is nil, is called for each part that a message still lacks after Claim.
+	Lacks func(message Entry, part string)
 
 	inbox Inbox
 	// numbered has the parts that an older release has shown as messages. Only Convert sets it.
@@ -36,43 +36,43 @@ type Claims struct {
 // Claims returns new Claims for the inbox.
 func (in Inbox) Claims() *Claims { return &Claims{inbox: in} }
 
-// Claim moves the parts that a letter links to into its folder, and returns the path of each part that it has. files has
-// the links of each attachment. A part belongs to one letter and to one link, so that a small letter cannot stand for
+// Claim moves the parts that a message links to into its folder, and returns the path of each part that it has. files has
+// the links of each attachment. A part belongs to one message and to one link, so that a small message cannot stand for
 // large files. The path for any other link is "". The paths are valid with an error too.
 //
-// If the parts complete a file that may have been shown without them, the letter gets the mark Retry.
-func (c *Claims) Claim(letter Entry, files [][]didcrypt.PartLink) (places [][]string, err error) {
+// If the parts complete a file that may have been shown without them, the message gets the mark Retry.
+func (c *Claims) Claim(message Entry, files [][]didcrypt.PartLink) (places [][]string, err error) {
 	marks, ids := c.inbox.Marks(), idsOf(files)
-	held := c.heldBy(letter)
+	held := c.heldBy(message)
 	lacking := idsWithout(ids, held)
-	if letter.IsNew() || marks.Has(letter, incomplete) { // a crash or a full disk may have cut the last claim short
+	if message.IsNew() || marks.Has(message, incomplete) { // a crash or a full disk may have cut the last claim short
 		if err := c.note(held); err != nil {
 			return placesOf(ids, held), err
 		}
 	}
 	if len(lacking) == 0 {
-		marks.Remove(letter, incomplete) // a mark that stays only costs a look
+		marks.Remove(message, incomplete) // a mark that stays only costs a look
 		return placesOf(ids, held), nil
 	}
-	wasListed := !letter.IsNew() || marks.Has(letter, incomplete)
+	wasListed := !message.IsNew() || marks.Has(message, incomplete)
 	found, err := c.unclaimed(lacking)
 	if len(found) > 0 && wasListed && completesFile(ids, held, found) {
-		err = marks.SetCompleted(letter) // this comes first, because a later claim would find nothing new
+		err = marks.SetCompleted(message) // this comes first, because a later claim would find nothing new
 	}
 	if err == nil {
-		err = c.take(letter, found)
+		err = c.take(message, found)
 	}
-	held = c.heldBy(letter) // another process may have claimed some for the same letter
+	held = c.heldBy(message) // another process may have claimed some for the same message
 	lacking = idsWithout(ids, held)
 	if c.Lacks != nil {
 		for id := range lacking {
-			c.Lacks(letter, id)
+			c.Lacks(message, id)
 		}
 	}
 	if len(lacking) == 0 && err == nil {
-		marks.Remove(letter, incomplete)
+		marks.Remove(message, incomplete)
 	} else {
-		marks.Set(letter, incomplete) // without it, the letter still claims before a part is removed
+		marks.Set(message, incomplete) // without it, the message still claims before a part is removed
 	}
 	return placesOf(ids, held), err
 }
@@ -151,14 +151,14 @@ func completesFile(ids [][]string, held, found partSet) bool {
 	})
 }
 
-// folderOf returns the folder for the parts of a letter.
-func (c *Claims) folderOf(letter Entry) string {
-	return c.inbox.path(sendersFolder, letter.ID+partsSuffix)
+// folderOf returns the folder for the parts of a message.
+func (c *Claims) folderOf(message Entry) string {
+	return c.inbox.path(sendersFolder, message.ID+partsSuffix)
 }
 
-// heldBy returns the parts that a letter has claimed.
-func (c *Claims) heldBy(letter Entry) partSet {
-	held, folder := partSet{}, c.folderOf(letter)
+// heldBy returns the parts that a message has claimed.
+func (c *Claims) heldBy(message Entry) partSet {
+	held, folder := partSet{}, c.folderOf(message)
 	files, _ := os.ReadDir(folder) // a part that cannot be listed counts as missing
 	for _, f := range files {
 		e, hasNumber := parseSeen(f.Name())
@@ -173,7 +173,7 @@ func (c *Claims) heldBy(letter Entry) partSet {
 	return held
 }
 
-// unclaimed returns those of the wanted parts that no letter has claimed.
+// unclaimed returns those of the wanted parts that no message has claimed.
 func (c *Claims) unclaimed(wanted map[string]bool) (partSet, error) {
 	found, err := c.inbox.Loose().among(wanted)
 	if err != nil {
@@ -192,16 +192,16 @@ func (c *Claims) unclaimed(wanted map[string]bool) (partSet, error) {
 	return found, nil
 }
 
-// take moves parts into the folder of a letter, and remembers them.
-func (c *Claims) take(letter Entry, parts partSet) error {
+// take moves parts into the folder of a message, and remembers them.
+func (c *Claims) take(message Entry, parts partSet) error {
 	if len(parts) == 0 {
 		return nil
 	}
-	folder := c.folderOf(letter)
+	folder := c.folderOf(message)
 	if err := owned.MakeFolder(folder); err != nil {
 		return err
 	}
-	c.inbox.Marks().Set(letter, checked) // a failure costs what a loss does
+	c.inbox.Marks().Set(message, checked) // a failure costs what a loss does
 	for _, part := range parts {
 		err := durable.Rename(part.Path, filepath.Join(folder, filepath.Base(part.Path)))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // another process may have claimed it
@@ -216,7 +216,7 @@ func (c *Claims) take(letter Entry, parts partSet) error {
 
 func (c *Claims) log() idLog { return idLog(c.inbox.path(claimedFile)) }
 
-// Claimed returns a function that reports whether a letter, even a deleted one, has claimed one of these parts.
+// Claimed returns a function that reports whether a message, even a deleted one, has claimed one of these parts.
 func (c *Claims) Claimed(ids []string) (isClaimed func(id string) bool, err error) {
 	claimed, err := c.log().find(ids...)
 	return func(id string) bool { return has(claimed, id) }, err
@@ -232,9 +232,9 @@ func (c *Claims) note(parts partSet) error {
 	return c.log().add([]byte("\n"+strings.Join(ids, "\n")), true)
 }
 
-// partsOrLoose returns the parts of a letter, and those that it could claim. It needs no free space.
-func (c *Claims) partsOrLoose(letter Entry, files [][]didcrypt.PartLink) (partSet, error) {
-	parts := c.heldBy(letter)
+// partsOrLoose returns the parts of a message, and those that it could claim. It needs no free space.
+func (c *Claims) partsOrLoose(message Entry, files [][]didcrypt.PartLink) (partSet, error) {
+	parts := c.heldBy(message)
 	if len(files) == 0 {
 		return parts, nil
 	}

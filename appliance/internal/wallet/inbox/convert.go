@@ -53,7 +53,7 @@ func (in Inbox) hasHadMail() bool {
 }
 
 // Convert brings the folder of an older release up to date, and sets its version last. Each step can be repeated, also by
-// two processes at once. After an error the folder can be used, and the next call goes on. links is like Letters.Links.
+// two processes at once. After an error the folder can be used, and the next call goes on. links is like Messages.Links.
 func (in Inbox) Convert(ctx context.Context, links func(Entry) [][]didcrypt.PartLink) error {
 	in.record().log().reindex() // an older release adds lines without it
 	in.Claims().log().reindex()

@@ -18,8 +18,8 @@ import (
 // ErrNotDeleted explains ErrBusy to a user who wants to delete.
 var ErrNotDeleted = errors.New("nothing is deleted, because a read is still printing: stop it, and delete again")
 
-// Letters opens the entries for Delete.
-type Letters interface {
+// Messages opens the entries for Delete.
+type Messages interface {
 	// Links returns the argument of Claim, or nil if the envelope does not open.
 	Links(Entry) [][]didcrypt.PartLink
 	// SavedFiles returns the plain files in Files.Of that were lately seen to be as they were saved.
@@ -29,7 +29,7 @@ type Letters interface {
 // Delete removes entries with their parts, their words in the index and their unchanged attachments in files/, and returns how many are gone.
 // A new entry first gets a number. The numbers are never used again, and a copy does not bring the entries back. Delete works on a
 // full disk. It returns ErrBusy if another process shows entries for long.
-func (in Inbox) Delete(ctx context.Context, entries []Entry, letters Letters) (deleted int, err error) {
+func (in Inbox) Delete(ctx context.Context, entries []Entry, messages Messages) (deleted int, err error) {
 	if len(entries) == 0 {
 		return 0, nil
 	}
@@ -42,7 +42,7 @@ func (in Inbox) Delete(ctx context.Context, entries []Entry, letters Letters) (d
 	}
 	defer folder.Close()
 	err = in.Unindex(entryIDs(entries), func() (err error) {
-		deleted, err = deletion{in}.run(ctx, entries, letters)
+		deleted, err = deletion{in}.run(ctx, entries, messages)
 		return err
 	})
 	return deleted, err
@@ -52,14 +52,14 @@ func (in Inbox) Delete(ctx context.Context, entries []Entry, letters Letters) (d
 type deletion struct{ in Inbox }
 
 // run is Delete for a caller that has the lock.
-func (d deletion) run(ctx context.Context, entries []Entry, letters Letters) (deleted int, err error) {
+func (d deletion) run(ctx context.Context, entries []Entry, messages Messages) (deleted int, err error) {
 	removeUnfinishedIn(d.in.path(filesFolder))
 	isChosen, gone, parts, claims := OneOf(entries), map[string]bool{}, partSet{}, d.in.Claims()
 	removeFiles := func(e Entry) error {
-		if err := d.in.Files().remove(e, letters); err != nil {
+		if err := d.in.Files().remove(e, messages); err != nil {
 			return err
 		}
-		held, err := claims.partsOrLoose(e, letters.Links(e))
+		held, err := claims.partsOrLoose(e, messages.Links(e))
 		if err != nil {
 			return err
 		}
@@ -131,8 +131,8 @@ func (d deletion) rememberOrEmpty(isChosen func(Entry) bool, removeFiles func(En
 	return nil
 }
 
-// removeParts removes parts of a letter and their folder, and adds them to removed.
-func (d deletion) removeParts(letter Entry, parts, removed partSet) error {
+// removeParts removes parts of a message and their folder, and adds them to removed.
+func (d deletion) removeParts(message Entry, parts, removed partSet) error {
 	for id, part := range parts {
 		if part.Number > 0 {
 			if err := owned.RemoveAll(d.in.Files().Of(part)); err != nil {
@@ -144,7 +144,7 @@ func (d deletion) removeParts(letter Entry, parts, removed partSet) error {
 		}
 		removed[id] = part
 	}
-	return owned.RemoveAll(d.in.Claims().folderOf(letter))
+	return owned.RemoveAll(d.in.Claims().folderOf(message))
 }
 
 // removeTraces removes the late copies, the marks, the summaries and the senders' keys of the envelopes with these ids.

@@ -26,7 +26,7 @@ func (in Inbox) Files() Files { return Files{in} }
 func (s Files) Of(e Entry) string { return s.in.path(filesFolder, strconv.Itoa(e.Number)) }
 
 // remove removes the attachments of an entry. The files that the user has changed or added stay.
-func (s Files) remove(e Entry, letters Letters) error {
+func (s Files) remove(e Entry, messages Messages) error {
 	top := s.Of(e)
 	if stat, err := os.Lstat(top); err != nil || !stat.IsDir() {
 		return owned.RemoveAll(top)
@@ -36,7 +36,7 @@ func (s Files) remove(e Entry, letters Letters) error {
 	if err != nil {
 		return err
 	}
-	names, _ := received{root, letters.SavedFiles(e), s.inventoriesOf(e), make([]byte, copyBytes)}.removable(".")
+	names, _ := received{root, messages.SavedFiles(e), s.inventoriesOf(e), make([]byte, copyBytes)}.removable(".")
 	root.Close()
 	for _, name := range names {
 		err = cmp.Or(err, owned.RemoveAll(filepath.Join(top, name)))
@@ -62,25 +62,25 @@ func (s Files) TellOfKept(deleted []Entry, tell func(format string, args ...any)
 	}
 }
 
-// inventoriesOf returns the inventories of all folders that were unpacked from a letter.
-func (s Files) inventoriesOf(letter Entry) (all []inventory) {
-	files, _ := os.ReadDir(s.in.Claims().folderOf(letter)) // without an inventory, a folder stays
+// inventoriesOf returns the inventories of all folders that were unpacked from a message.
+func (s Files) inventoriesOf(message Entry) (all []inventory) {
+	files, _ := os.ReadDir(s.in.Claims().folderOf(message)) // without an inventory, a folder stays
 	for _, f := range files {
 		if !strings.HasSuffix(f.Name(), outcomeSuffix) {
 			continue
 		}
 		var o outcome
-		if saved, err := os.ReadFile(filepath.Join(s.in.Claims().folderOf(letter), f.Name())); err == nil && json.Unmarshal(saved, &o) == nil {
+		if saved, err := os.ReadFile(filepath.Join(s.in.Claims().folderOf(message), f.Name())); err == nil && json.Unmarshal(saved, &o) == nil {
 			all = append(all, o.Inventory)
 		}
 	}
 	return all
 }
 
-// received tells the attachments of a letter from the user's own files.
+// received tells the attachments of a message from the user's own files.
 type received struct {
 	root        *os.Root      // the folder of Files.Of
-	files       []fs.FileInfo // from Letters.SavedFiles
+	files       []fs.FileInfo // from Messages.SavedFiles
 	inventories []inventory
 	buffer      []byte
 }

@@ -127,13 +127,13 @@ func (f Folder) name(hidden, parent string) (string, error) {
 	return path, nil
 }
 
-// outcomeFile returns the file with the outcome for a parent folder. It goes with the parts of the letter.
+// outcomeFile returns the file with the outcome for a parent folder. It goes with the parts of the message.
 func (f Folder) outcomeFile(parent string) string {
 	place := "" // the mail folder may move
-	if parent != f.Inbox.Files().Of(f.Letter) {
+	if parent != f.Inbox.Files().Of(f.Entry) {
 		place, _ = filepath.Abs(parent) // Find checks the content, so a wrong place does no harm
 	}
-	return filepath.Join(f.Inbox.Claims().folderOf(f.Letter), fmt.Sprintf("%d.%s%s", f.Index, keyOf(place), outcomeSuffix))
+	return filepath.Join(f.Inbox.Claims().folderOf(f.Entry), fmt.Sprintf("%d.%s%s", f.Index, keyOf(place), outcomeSuffix))
 }
 
 func (f Folder) lastOutcome(parent string) (last outcome) {
@@ -146,7 +146,7 @@ func (f Folder) lastOutcome(parent string) (last outcome) {
 
 // keep saves an outcome if it can. Without it, the next Save unpacks the folder again to compare it.
 func (f Folder) keep(parent string, o outcome) {
-	if text, err := json.Marshal(o); err == nil && owned.MakeFolder(f.Inbox.Claims().folderOf(f.Letter)) == nil {
+	if text, err := json.Marshal(o); err == nil && owned.MakeFolder(f.Inbox.Claims().folderOf(f.Entry)) == nil {
 		_ = owned.ReplaceFile(f.outcomeFile(parent), text)
 	}
 }

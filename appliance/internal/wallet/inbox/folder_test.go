@@ -43,7 +43,7 @@ func zipOf(t *testing.T, names ...string) []byte {
 }
 
 func folderOf(in Inbox, letter string, packed []byte) Folder {
-	a := Attachment{Inbox: in, Letter: Entry{Number: 1, ID: idOf(letter)}, Name: "v1.2 (a).zip", Modified: time.Unix(sentAt, 0)}
+	a := Attachment{Inbox: in, Entry: Entry{Number: 1, ID: idOf(letter)}, Name: "v1.2 (a).zip", Modified: time.Unix(sentAt, 0)}
 	return Folder{Attachment: a, ZIP: writerTo(func(w io.Writer) (int64, error) { return bytes.NewReader(packed).WriteTo(w) })}
 }
 
@@ -229,18 +229,18 @@ func wantHarmless(t *testing.T, content map[string]fs.FileInfo, packed []byte) {
 	}
 }
 
-// noLetters opens no envelope.
-type noLetters struct{}
+// noMessages opens no envelope.
+type noMessages struct{}
 
-func (noLetters) Links(Entry) [][]didcrypt.PartLink { return nil }
-func (noLetters) SavedFiles(Entry) []fs.FileInfo    { return nil }
+func (noMessages) Links(Entry) [][]didcrypt.PartLink { return nil }
+func (noMessages) SavedFiles(Entry) []fs.FileInfo    { return nil }
 
 func TestOnlyTheUsersFilesInAFolderOutlastItsLetter(t *testing.T) {
 	in := Inbox(t.TempDir())
 	f := folderOf(in, "a", zipOf(t, "a", "b/c", "b/d", "e/f", "empty/"))
-	parent := in.Files().Of(f.Letter)
+	parent := in.Files().Of(f.Entry)
 	wantSavedAs(t, f, parent, "v1.2 (a)")
-	wallettest.WantError(t, in.Files().remove(f.Letter, noLetters{}), "")
+	wallettest.WantError(t, in.Files().remove(f.Entry, noMessages{}), "")
 	wantBelow(t, in.path(filesFolder))
 
 	top := wantSavedAs(t, f, parent, "v1.2 (a)")
@@ -249,8 +249,8 @@ func TestOnlyTheUsersFilesInAFolderOutlastItsLetter(t *testing.T) {
 	}
 	wantSavedAs(t, f, parent, "v1.2 (a)-2")
 	for range 2 { // a second try has no inventory
-		wallettest.WantError(t, in.Files().remove(f.Letter, noLetters{}), "")
+		wallettest.WantError(t, in.Files().remove(f.Entry, noMessages{}), "")
 		wantBelow(t, parent, "attachment.txt", "v1.2 (a)", "v1.2 (a)/b", "v1.2 (a)/b/c", "v1.2 (a)/notes")
-		wallettest.WantError(t, os.RemoveAll(in.Claims().folderOf(f.Letter)), "")
+		wallettest.WantError(t, os.RemoveAll(in.Claims().folderOf(f.Entry)), "")
 	}
 }

@@ -5,14 +5,14 @@
 // The package opens no envelope. Two envelopes are one message only if their bytes are equal.
 // All else that a later command must know of a message is a [Mark].
 //
-// An envelope whose header says that it is a part of a file is no entry. It waits in parts/ until a letter claims it.
+// An envelope whose header says that it is a part of a file is no entry. It waits in parts/ until a message claims it.
 //
 // [Inbox] lists, numbers and deletes the entries. Each other job has its own type, which a method of Inbox returns:
 //
 //	Store      saves the envelopes of a fetch
 //	Marks      what a later command must know of an entry
-//	Loose      the parts without a letter
-//	Claims     the parts of each letter
+//	Loose      the parts without a message
+//	Claims     the parts of each message
 //	Files      the saved attachments
 //	Caches     the summaries and the search index
 //	Mailboxes  what is left at each relay, and what was lost there

@@ -169,7 +169,7 @@ func TestAnEntryWithoutAWholeArrivalHasTheTimeOfItsFile(t *testing.T) {
 	}
 }
 
-// linksOf is an inbox.Letters without saved files.
+// linksOf is an inbox.Messages without saved files.
 type linksOf func(inbox.Entry) [][]didcrypt.PartLink
 
 func (f linksOf) Links(e inbox.Entry) [][]didcrypt.PartLink { return f(e) }

@@ -22,7 +22,7 @@ type Joined struct {
 
 // digestFile has the SHA-256 of the content, by which a saved file is recognized without decrypting a part.
 func (j Joined) digestFile() string {
-	return filepath.Join(j.Inbox.Claims().folderOf(j.Letter), strconv.Itoa(j.Index)+".sha256")
+	return filepath.Join(j.Inbox.Claims().folderOf(j.Entry), strconv.Itoa(j.Index)+".sha256")
 }
 
 // Find is like Inline.Find. It does not use Content.

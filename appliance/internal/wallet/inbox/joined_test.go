@@ -31,7 +31,7 @@ func join(t *testing.T, in Inbox, folder, text string, meanwhile func()) string 
 	t.Helper()
 	letter := Entry{Number: 1, ID: idOf("letter")}
 	wallettest.WantError(t, os.MkdirAll(in.Claims().folderOf(letter), 0o700), "")
-	j := Joined{Inbox: in, Letter: letter, Name: "a.txt", Bytes: int64(len(text)), Content: interrupted{text, meanwhile}}
+	j := Joined{Inbox: in, Entry: letter, Name: "a.txt", Bytes: int64(len(text)), Content: interrupted{text, meanwhile}}
 	path, err := j.Save(cmp.Or(folder, in.Files().Of(letter)))
 	if saved, _ := os.ReadFile(path); err != nil || string(saved) != text {
 		t.Errorf("the file has %q, %v; want %q", saved, err, text)

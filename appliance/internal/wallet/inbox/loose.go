@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// partsFolder has the loose parts, which no letter has claimed. The time of each file is when this computer last received it.
+	// partsFolder has the loose parts, which no message has claimed. The time of each file is when this computer last received it.
 	partsFolder = "parts"
 	// reportedFile has the size of the loose parts that the owner knows of, in bytes.
 	reportedFile = "parts-reported"
@@ -23,13 +23,13 @@ const (
 // maxSingleLookups is the number of links up to which looking for each is cheaper than listing the loose parts.
 const maxSingleLookups = 1000
 
-// Loose keeps the parts that no letter has claimed.
+// Loose keeps the parts that no message has claimed.
 type Loose struct{ in Inbox }
 
 // Loose returns the keeper of the loose parts.
 func (in Inbox) Loose() Loose { return Loose{in} }
 
-// LooseParts are the parts that no letter has claimed, oldest first.
+// LooseParts are the parts that no message has claimed, oldest first.
 type LooseParts []LoosePart
 
 // LoosePart is a file in parts/.
@@ -81,7 +81,7 @@ func (l Loose) listIf(wanted func(Entry) bool) ([]Entry, error) {
 }
 
 // Remove removes loose parts, and returns those that are gone. It does not remember them, because another relay may
-// still bring them with their letter.
+// still bring them with their message.
 func (l Loose) Remove(parts LooseParts) (removed LooseParts, err error) {
 	for _, p := range parts {
 		if failed := owned.RemoveAll(l.in.path(partsFolder, p.ID)); failed != nil {
@@ -115,7 +115,7 @@ func (l Loose) Explain(err error) error {
 	return err
 }
 
-// Has reports whether the inbox has a part that no letter has claimed.
+// Has reports whether the inbox has a part that no message has claimed.
 func (l Loose) Has(id string) bool { return paths.IsTaken(l.in.path(partsFolder, id)) }
 
 // among returns the loose parts that have one of the ids.

@@ -41,7 +41,7 @@ func (l Loose) NoteGone(parts []LeftPart) error {
 }
 
 // Awaited returns the parts without those that have gone from their relay, unless this computer has taken them. Their
-// letter has most likely gone with them, to another computer.
+// message has most likely gone with them, to another computer.
 func (l Loose) Awaited(parts LooseParts) LooseParts {
 	if len(parts) == 0 {
 		return nil

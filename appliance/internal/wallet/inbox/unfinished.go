@@ -26,7 +26,7 @@ const (
 
 // stagingFor returns where a large attachment is until it gets its name in folder.
 func (a Attachment) stagingFor(folder string) string {
-	if folder == a.Inbox.Files().Of(a.Letter) { // a new letter may get another number at the next try
+	if folder == a.Inbox.Files().Of(a.Entry) { // a new message may get another number at the next try
 		return a.Inbox.path(filesFolder)
 	}
 	return folder

@@ -6,7 +6,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/receiving"
 )
 
@@ -56,10 +56,10 @@ func (x *index) conversation(q conversationQuery) (conversation, error) {
 			it := x.items[next]
 			belongs, ok := x.belongs(it, partner)
 			result.IsComplete = result.IsComplete && ok
-			if it.gist != nil && partner.IsClaimedBy(it.letter()) {
+			if it.gist != nil && partner.IsClaimedBy(it.message()) {
 				result.Doubtful++
 			}
-			if belongs && !yield(receiving.Turn{Entry: it.Entry, Letter: it.letter()}) {
+			if belongs && !yield(receiving.Turn{Entry: it.Entry, Message: it.message()}) {
 				return
 			}
 		}
@@ -112,14 +112,14 @@ func (x *index) belongs(it *item, partner receiving.Partner) (belongs, ok bool) 
 	case !x.load(it):
 		return false, false
 	case it.lookup != nil:
-		return false, !partner.IsClaimedBy(it.letter())
+		return false, !partner.IsClaimedBy(it.message())
 	}
-	return partner.Wrote(it.letter()), true
+	return partner.Wrote(it.message()), true
 }
 
-// letter returns what the choice and the order of a conversation need of an item.
-func (it *item) letter() letter.Letter {
-	return letter.Letter{Proved: it.from != "", From: it.from, Claimed: it.claimed, ID: it.id, Thread: it.thread}
+// message returns what the choice and the order of a conversation need of an item.
+func (it *item) message() opening.Message {
+	return opening.Message{Proved: it.from != "", From: it.from, Claimed: it.claimed, ID: it.id, Thread: it.thread}
 }
 
 // turnText is the text of a turn, for a row that has only its start.
@@ -137,7 +137,7 @@ func (s *server) texts(ids []string) ([]turnText, error) {
 		if l, _ := s.mailbox.Outline(it.Entry); l.Error == "" {
 			text := textOf(l)
 			start := shortened(text, maxTurn)
-			texts = append(texts, turnText{it.ID, letter.ForBrowser(start), start != text})
+			texts = append(texts, turnText{it.ID, opening.ForBrowser(start), start != text})
 		}
 	}
 	return texts, err

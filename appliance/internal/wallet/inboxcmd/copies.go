@@ -7,7 +7,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 )
 
@@ -30,10 +30,10 @@ type progress struct {
 	Bytes int64 `json:"bytes"`
 }
 
-func ownMessageOf(c letter.Copy) ownMessage {
+func ownMessageOf(c opening.Copy) ownMessage {
 	m := ownMessage{ID: c.Entry, To: c.To, Written: c.Created, State: c.State, IsOpen: sent.State(c.State).IsOpen(), Remark: c.Remark, Notes: []string{}}
 	if c.Text != nil {
-		m.Text = letter.ForBrowser(*c.Text)
+		m.Text = opening.ForBrowser(*c.Text)
 	}
 	if c.UploadBytes > 0 {
 		m.Upload = &progress{c.Uploaded, c.UploadBytes}
@@ -86,9 +86,9 @@ func (x *index) currentCopies() copies {
 }
 
 // outlineOfCopy returns what a row and a search need of a copy. The contact is its recipient.
-func (x *index) outlineOfCopy(e sent.Entry) (letter.Letter, words) {
+func (x *index) outlineOfCopy(e sent.Entry) (opening.Message, words) {
 	c := x.mailbox.OpenCopy(e)
-	l := letter.Letter{Proved: true, Contact: nameOf(x.book, e.To), Text: cmp.Or(c.Text, new("")), Attachments: c.Attachments}
+	l := opening.Message{Proved: true, Contact: nameOf(x.book, e.To), Text: cmp.Or(c.Text, new("")), Attachments: c.Attachments}
 	w := wordsOf(l, e.To)
 	w.isLasting = c.Error == "" && e.Letter == "" // a send may still remove a pending copy
 	return l, w

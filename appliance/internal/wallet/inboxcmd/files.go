@@ -17,7 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 )
 
 // maxPictureBytes is the size up to which the page shows a picture that has come in parts.
@@ -40,7 +40,7 @@ type file struct {
 	Problem string `json:"problem"` // why there is no download
 }
 
-func fileOf(a letter.Attachment) file {
+func fileOf(a opening.Attachment) file {
 	f := file{SaveAs: inbox.HarmlessName(a.Name), Bytes: a.Bytes, Problem: problemOf(a)}
 	f.Name = cmp.Or(line(a.Name, maxFileName), f.SaveAs)
 	start, unshown := a.Content, "the page shows only JPEG, PNG, GIF and WebP"
@@ -71,7 +71,7 @@ func fileOf(a letter.Attachment) file {
 }
 
 // problemOf says why an attachment has no content, or returns "".
-func problemOf(a letter.Attachment) string {
+func problemOf(a opening.Attachment) string {
 	if a.Content == nil && len(a.Links) > 0 {
 		return "it is a link, which is not fetched: " + displayname.Line(a.Links[0])
 	}
@@ -81,7 +81,7 @@ func problemOf(a letter.Attachment) string {
 // attachments are the files of one message, which the page asks for one by one.
 type attachments struct {
 	id    string
-	files []letter.Attachment
+	files []opening.Attachment
 }
 
 type fileQuery struct {
@@ -89,10 +89,10 @@ type fileQuery struct {
 	Index uint   `json:"index"`
 }
 
-func (s *server) file(q fileQuery) (letter.Attachment, error) {
+func (s *server) file(q fileQuery) (opening.Attachment, error) {
 	files, err := s.files(filesQuery{q.ID, []uint{q.Index}})
 	if err != nil {
-		return letter.Attachment{}, err
+		return opening.Attachment{}, err
 	}
 	return files[0], nil
 }
@@ -103,7 +103,7 @@ type filesQuery struct {
 	Indexes []uint `json:"indexes"`
 }
 
-func (s *server) files(q filesQuery) (chosen []letter.Attachment, err error) {
+func (s *server) files(q filesQuery) (chosen []opening.Attachment, err error) {
 	last := s.lastFiles.Load()
 	if last == nil || last.id != q.ID {
 		_, l, err := s.open(q.ID)
@@ -126,7 +126,7 @@ func (s *server) files(q filesQuery) (chosen []letter.Attachment, err error) {
 }
 
 // sendFile streams a file.
-func (s *server) sendFile(w http.ResponseWriter, a letter.Attachment) {
+func (s *server) sendFile(w http.ResponseWriter, a opening.Attachment) {
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Content-Length", strconv.FormatInt(a.Bytes, 10))
 	if err := writeContent(w, a); err != nil {
@@ -136,7 +136,7 @@ func (s *server) sendFile(w http.ResponseWriter, a letter.Attachment) {
 
 // sendZIP streams files as one ZIP. It compresses nothing, because photos and videos do not shrink. It still uses the method
 // Deflate, because some programs cannot find the end of a stored file whose size follows it.
-func (s *server) sendZIP(w http.ResponseWriter, files []letter.Attachment) {
+func (s *server) sendZIP(w http.ResponseWriter, files []opening.Attachment) {
 	w.Header().Set("Content-Type", "application/octet-stream")
 	archive := zip.NewWriter(w)
 	blocks, _ := flate.NewWriter(nil, flate.NoCompression) // the level is valid
@@ -159,7 +159,7 @@ func (s *server) sendZIP(w http.ResponseWriter, files []letter.Attachment) {
 }
 
 // distinctNames returns a harmless name for each file. The names differ even on a disk that ignores case and normalization.
-func distinctNames(files []letter.Attachment) (names []string) {
+func distinctNames(files []opening.Attachment) (names []string) {
 	isTaken, lastNumber := map[string]bool{}, map[string]int{}
 	for _, a := range files {
 		name := inbox.PortableName(a.Name, 1)
@@ -173,7 +173,7 @@ func distinctNames(files []letter.Attachment) (names []string) {
 	return names
 }
 
-func writeContent(w io.Writer, a letter.Attachment) (err error) {
+func writeContent(w io.Writer, a opening.Attachment) (err error) {
 	if a.Parts != nil {
 		_, err = a.Parts.WriteTo(w)
 	} else {
@@ -185,7 +185,7 @@ func writeContent(w io.Writer, a letter.Attachment) (err error) {
 // abort breaks a download off, so that the browser saves nothing. It warns, unless the browser has gone. It does not return.
 func (s *server) abort(w http.ResponseWriter, what string, err error) {
 	_, onDisk := errors.AsType[*fs.PathError](err)
-	if onDisk || errors.Is(err, letter.ErrIncomplete) {
+	if onDisk || errors.Is(err, opening.ErrIncomplete) {
 		s.flags.Notify.Warn("%s: %v", what, err)
 	}
 	_ = http.NewResponseController(w).Flush() // the page must tell this from a command that has ended

@@ -16,7 +16,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/receiving"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 )
@@ -63,7 +63,7 @@ type item struct {
 	*gist            // nil until the envelope is opened
 }
 
-// gist is the part of a letter that stays in memory. Its size is bounded.
+// gist is the part of a message that stays in memory. Its size is bounded.
 type gist struct {
 	row        row
 	from       did.ID
@@ -184,7 +184,7 @@ func (x *index) open(it *item) (w words, ok bool) {
 	return w, true
 }
 
-func (x *index) outline(it *item) (l letter.Letter, w words, lookup <-chan struct{}) {
+func (x *index) outline(it *item) (l opening.Message, w words, lookup <-chan struct{}) {
 	if it.own != nil {
 		l, w = x.outlineOfCopy(*it.own)
 		return l, w, nil
@@ -192,7 +192,7 @@ func (x *index) outline(it *item) (l letter.Letter, w words, lookup <-chan struc
 	l, lookup = x.mailbox.Outline(it.Entry)
 	w = wordsOf(l, l.From)
 	needsContact := l.From.IsShort() || did.ID(l.Claimed).IsShort() // only the contact has the keys
-	announces := l.New && l.FromPrior != ""                         // the page warns of that when it opens the letter
+	announces := l.New && l.FromPrior != ""                         // the page warns of that when it opens the message
 	w.isLasting = !needsContact && !announces
 	return l, w, lookup
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 )
 
@@ -50,10 +50,10 @@ const (
 )
 
 // rowOf returns the part of a row that comes from the envelope.
-func rowOf(l letter.Letter) row {
+func rowOf(l opening.Message) row {
 	text := textOf(l)
 	start := shortened(text, maxStart)
-	r := row{Start: letter.ForBrowser(start), IsCut: start != text, Files: len(l.Attachments)}
+	r := row{Start: opening.ForBrowser(start), IsCut: start != text, Files: len(l.Attachments)}
 	switch {
 	case l.Error != "":
 		r.Sender = unopened
@@ -106,8 +106,8 @@ type message struct {
 	Files   []file    `json:"files"`
 }
 
-func messageOf(it item, l letter.Letter) message {
-	m := message{Row: rowOf(l).at(it), From: l.From, Error: displayname.Line(l.Error), Text: letter.ForBrowser(textOf(l)), Files: []file{}}
+func messageOf(it item, l opening.Message) message {
+	m := message{Row: rowOf(l).at(it), From: l.From, Error: displayname.Line(l.Error), Text: opening.ForBrowser(textOf(l)), Files: []file{}}
 	if l.Claimed != "" {
 		m.Claim = l.Sender()
 	}
@@ -120,8 +120,8 @@ func messageOf(it item, l letter.Letter) message {
 	return m
 }
 
-// textOf returns the text of a letter, or else its type and body.
-func textOf(l letter.Letter) string {
+// textOf returns the text of a message, or else its type and body.
+func textOf(l opening.Message) string {
 	switch {
 	case l.Error != "":
 		return ""
@@ -133,7 +133,7 @@ func textOf(l letter.Letter) string {
 
 // line returns a stranger's text as one escaped line, shortened to limit characters.
 func line(text string, limit int) string {
-	return shortened(strings.Join(strings.Fields(letter.Escaped(shortened(text, limit))), " "), limit)
+	return shortened(strings.Join(strings.Fields(opening.Escaped(shortened(text, limit))), " "), limit)
 }
 
 // shortened returns the first limit characters of a text, with an ellipsis if it has more.

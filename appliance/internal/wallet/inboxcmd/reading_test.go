@@ -16,7 +16,7 @@ import (
 	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
@@ -169,7 +169,7 @@ func TestChoosingAMessageLooksItsSenderUpAgain(t *testing.T) {
 	want(t, "text", o.open(clear).Text, "clear")
 	want(t, "turns", o.turns(id, 9), "clear* alarm*")
 	o.change("mark", clear, alarm)
-	_, err := o.flags.ProvedLetter(3) // as reply does, without a lookup
+	_, err := o.flags.ProvedMessage(3) // as reply does, without a lookup
 	must(t, err)
 }
 
@@ -270,7 +270,7 @@ func TestASummaryServesAllButTheOpenMessage(t *testing.T) {
 
 func TestAStrangersNameComesFromTheWholeDID(t *testing.T) {
 	nameOf := func(end string) string {
-		return rowOf(letter.Letter{Proved: true, From: did.ID("did:web:" + strings.Repeat("a", 200) + end)}).Name
+		return rowOf(opening.Message{Proved: true, From: did.ID("did:web:" + strings.Repeat("a", 200) + end)}).Name
 	}
 	if one, two := nameOf("1"), nameOf("2"); one == two || one != nameOf("1") || len(one) > 15 {
 		t.Errorf("the names are %q and %q, want two short ones that differ", one, two)

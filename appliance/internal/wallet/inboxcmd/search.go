@@ -85,7 +85,7 @@ func cutContact(text string, book contacts.Book) (c contacts.Contact, after stri
 	return c, "", false
 }
 
-// hasOpened reports whether the gist is that of a letter without an error.
+// hasOpened reports whether the gist is that of a message without an error.
 func (g *gist) hasOpened() bool { return g.row.Sender != unopened && g.row.Sender != lookingUp }
 
 // loadWords adds the words of earlier commands, and removes those of messages that are gone. The copies must be current.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
 
@@ -61,7 +61,7 @@ func TestASearchIgnoresOnlyTheMarksThatWritersLeaveOut(t *testing.T) {
 		{"15", "1,5", false},
 		{"no comma", ",", false},
 	} {
-		got := wordsOf(letter.Letter{Text: &tt.text}, "").has(termsOf(tt.search), nil)
+		got := wordsOf(opening.Message{Text: &tt.text}, "").has(termsOf(tt.search), nil)
 		want(t, tt.search+" finds "+tt.text, got, tt.matches)
 	}
 }

@@ -22,7 +22,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/folder"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/receiving"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sending"
 )
@@ -216,12 +216,12 @@ func (s *server) dismiss(id int) (none, error) {
 	return none{}, nil
 }
 
-// open returns the letter of a message, however long the lookup of its sender takes.
-func (s *server) open(id string) (item, letter.Letter, error) {
+// open opens a message, however long the lookup of its sender takes.
+func (s *server) open(id string) (item, opening.Message, error) {
 	for attempt := 1; ; attempt++ {
 		found, err := s.index.find(id)
 		if len(found) == 0 {
-			return item{}, letter.Letter{}, cmp.Or(err, errGone)
+			return item{}, opening.Message{}, cmp.Or(err, errGone)
 		}
 		it := found[0]
 		if attempt == 1 && it.gist != nil && it.row.Sender == unopened {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 )
 
 // TestTheScriptHasTheTypesOfTheCalls compares server.js, against which tsc checks the script, with the Go types.
@@ -59,7 +59,7 @@ func scriptType(t reflect.Type) string {
 	switch t {
 	case reflect.TypeFor[time.Time](), reflect.TypeFor[[]byte]():
 		return "string"
-	case reflect.TypeFor[letter.Attachment](), reflect.TypeFor[[]letter.Attachment](): // a download is no JSON
+	case reflect.TypeFor[opening.Attachment](), reflect.TypeFor[[]opening.Attachment](): // a download is no JSON
 		return "never"
 	}
 	switch t.Kind() {

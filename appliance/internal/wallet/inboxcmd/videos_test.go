@@ -3,7 +3,7 @@ package inboxcmd
 import (
 	"testing"
 
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 )
 
 func TestAVideoIsKnownByItsBytes(t *testing.T) {
@@ -14,6 +14,6 @@ func TestAVideoIsKnownByItsBytes(t *testing.T) {
 		{"IMG_2.HEIC", "\x00\x00\x00\x10ftypheic\x00\x00\x00\x00", ""},
 		{"page.mp4", "<html><script>", ""},
 	} {
-		want(t, tt.name, fileOf(letter.Attachment{Name: tt.name, MediaType: "video/mp4", Content: []byte(tt.content)}).Video, tt.want)
+		want(t, tt.name, fileOf(opening.Attachment{Name: tt.name, MediaType: "video/mp4", Content: []byte(tt.content)}).Video, tt.want)
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/receiving"
 )
 
@@ -33,8 +33,8 @@ type words struct {
 	isLasting bool   // a later command would get the same words, so they may be saved
 }
 
-// wordsOf returns the text, the typed name and the file names of a letter. partner may be "".
-func wordsOf(l letter.Letter, partner did.ID) words {
+// wordsOf returns the text, the typed name and the file names of a message. partner may be "".
+func wordsOf(l opening.Message, partner did.ID) words {
 	parts := []string{textOf(l), l.Name}
 	for _, a := range l.Attachments {
 		parts = append(parts, a.Name, inbox.HarmlessName(a.Name))

@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sending"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 )
@@ -26,8 +26,8 @@ func (s *server) recipientOf(d draft) (to contacts.Contact, thread string, err e
 	return to, s.writer.BeginReply(l, to), nil
 }
 
-// senderOf returns the proved sender of a message, and its letter.
-func (s *server) senderOf(id string) (from contacts.Contact, l letter.Letter, err error) {
+// senderOf returns the proved sender of a message, and the opened message.
+func (s *server) senderOf(id string) (from contacts.Contact, l opening.Message, err error) {
 	_, l, err = s.open(id)
 	if err := cmp.Or(err, l.Cause); err != nil {
 		return from, l, err

@@ -13,10 +13,10 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 )
 
-// printer is the receiving.Screen that writes letters to standard output.
+// printer is the receiving.Screen that writes messages to standard output.
 type printer struct {
 	asJSON           bool
 	warnedOfReadable bool // the user was warned of an attachment that other users can read
@@ -44,7 +44,7 @@ func isPipe(f *os.File) bool {
 	return err == nil && stat.Mode()&(fs.ModeNamedPipe|fs.ModeSocket) != 0 && !wallet.IsTerminal(f)
 }
 
-// printable is a letter.Letter or a letter.Copy.
+// printable is an opening.Message or an opening.Copy.
 type printable interface {
 	WriteJSON(w io.Writer) error
 	Print(w io.Writer, zone *time.Location, columns int) error
@@ -64,18 +64,18 @@ func (p *printer) print(l printable) error {
 }
 
 // ShowOwn prints a copy.
-func (p *printer) ShowOwn(c letter.Copy) error { return p.print(c) }
+func (p *printer) ShowOwn(c opening.Copy) error { return p.print(c) }
 
-// Show prints a letter, and notes a new one for Finish.
-func (p *printer) Show(l letter.Letter) error {
-	for _, a := range l.Attachments {
+// Show prints a message, and notes a new one for Finish.
+func (p *printer) Show(msg opening.Message) error {
+	for _, a := range msg.Attachments {
 		if a.Path != "" && !p.warnedOfReadable {
 			p.warnedOfReadable = cli.WarnIfReadable(a.Path)
 		}
 	}
-	err := p.print(l)
-	if err == nil && l.New && p.isSearch {
-		p.piped = append(p.piped, l.Number)
+	err := p.print(msg)
+	if err == nil && msg.New && p.isSearch {
+		p.piped = append(p.piped, msg.Number)
 	}
 	return err
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
@@ -13,7 +13,7 @@ import (
 func TestReadWarnsOnceOfAttachmentsThatOthersCanRead(t *testing.T) {
 	photo := wallettest.WriteFile(t, "photo.jpg", "")
 	must(t, os.Chmod(photo, 0o644)) // A disk without permissions gives each file such a mode.
-	l := letter.Letter{Attachments: []letter.Attachment{{Path: photo}, {Path: photo}}}
+	l := opening.Message{Attachments: []opening.Attachment{{Path: photo}, {Path: photo}}}
 	_, said := wallettest.Printed(t, func() error { return Read{}.newPrinter().Show(l) })
 	wallettest.WantSaid(t, said, "photo.jpg is readable by other users")
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
 )
 
@@ -92,8 +92,8 @@ func (a account) connect(ctx context.Context, address string) (relay *client.Cli
 }
 
 // opener returns an Opener for the owner's mail, without contacts and without a Lookup.
-func (a account) opener() letter.Opener {
-	return letter.Opener{Inbox: a.inbox, Secrets: wallet.SecretsOf(a.owner), MaxBytes: int64(a.flags.MaxAnswer), OfArchive: a.flags.Archive}
+func (a account) opener() opening.Opener {
+	return opening.Opener{Inbox: a.inbox, Secrets: wallet.SecretsOf(a.owner), MaxBytes: int64(a.flags.MaxAnswer), OfArchive: a.flags.Archive}
 }
 
 // convert converts the inbox if an older release has written it. If the identity is replaced, the next step reports that.

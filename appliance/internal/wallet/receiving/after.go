@@ -27,19 +27,19 @@ func checkAfter(folder inbox.Inbox, after int) error {
 // numberNew gives the new messages their numbers and their marks. A message stays new while its sender is looked up.
 func (d *display) numberNew(ctx context.Context) error {
 	return d.inbox.ShowNew(ctx, func(e inbox.Entry) error {
-		l := d.openerWith(d.asker).Peek(e)
+		msg := d.openerWith(d.asker).Peek(e)
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case errors.Is(l.Cause, errRunning):
+		case errors.Is(msg.Cause, errRunning):
 			return inbox.ErrLater
-		case isTemporary(l.Cause):
-			d.mark(e, l)
-		case l.Error == "":
-			d.inbox.Marks().Set(e, inbox.Retry) // if this read ends before it prints the letter, a plain read does
+		case isTemporary(msg.Cause):
+			d.mark(e, msg)
+		case msg.Error == "":
+			d.inbox.Marks().Set(e, inbox.Retry) // if this read ends before it prints the message, a plain read does
 		}
-		d.noteError(e, l)
-		d.formerOwner(e, l)
+		d.noteError(e, msg)
+		d.formerOwner(e, msg)
 		d.sequence.fresh[e.ID] = true
 		return nil
 	})
@@ -52,12 +52,12 @@ func (d *display) showSequence(ctx context.Context) error {
 		return err
 	}
 	for _, e := range entries {
-		l := d.open(e, d.asker)
-		if isGone(e, l) {
+		msg := d.open(e, d.asker)
+		if isGone(e, msg) {
 			continue
 		}
-		l.New = d.sequence.fresh[e.ID]
-		switch err := d.present(ctx, e, l); {
+		msg.New = d.sequence.fresh[e.ID]
+		switch err := d.present(ctx, e, msg); {
 		case errors.Is(err, inbox.ErrLater):
 			return nil
 		case err != nil:

@@ -8,7 +8,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 )
 
@@ -21,7 +21,7 @@ type Contents struct {
 }
 
 // ContentsOf returns the conversation of an owner with a contact or a DID. It changes no entry.
-func ContentsOf(ctx context.Context, f wallet.CorrespondentFlags, owner did.ID, o *letter.Opener, name string) (Contents, error) {
+func ContentsOf(ctx context.Context, f wallet.CorrespondentFlags, owner did.ID, o *opening.Opener, name string) (Contents, error) {
 	p, err := findPartner(f, name)
 	if err != nil {
 		return Contents{}, err
@@ -36,10 +36,10 @@ func ContentsOf(ctx context.Context, f wallet.CorrespondentFlags, owner did.ID, 
 		if ctx.Err() != nil || !p.mayHaveWritten(o, e) {
 			continue
 		}
-		switch l := o.Skim(e); {
-		case p.Wrote(l):
+		switch msg := o.Skim(e); {
+		case p.Wrote(msg):
 			c.Received = append(c.Received, e)
-		case p.IsClaimedBy(l):
+		case p.IsClaimedBy(msg):
 			c.Doubtful++
 		}
 	}

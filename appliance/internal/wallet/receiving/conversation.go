@@ -14,7 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 )
 
@@ -27,12 +27,12 @@ var (
 	errHalted = errors.New("the printing has stopped")
 )
 
-// conversation prints the letters from and to one partner. Each pass prints what the earlier ones have not.
+// conversation prints the messages from and to one partner. Each pass prints what the earlier ones have not.
 type conversation struct {
 	*display
 	partner Partner
 	self    did.ID
-	last    int // The first pass prints only this many earlier letters, unless it is 0.
+	last    int // The first pass prints only this many earlier messages, unless it is 0.
 
 	printed map[string]bool // The keys are the ids of entries and the names of copies. They include those that --last skips.
 	notSeen map[string]bool // The keys are the ids of earlier entries that need no further look.
@@ -51,8 +51,8 @@ type conversation struct {
 	isComplete bool // The last pass of --follow has left nothing for the next.
 
 	// These wait for summarize.
-	others   int             // This many messages stay new.
-	doubtful []letter.Letter // These may be from the partner, and are left out.
+	others   int               // This many messages stay new.
+	doubtful []opening.Message // These may be from the partner, and are left out.
 }
 
 // newConversation returns a conversation before its first pass. The caller must call finish.
@@ -158,7 +158,7 @@ func (v *conversation) reloadPartner() {
 	}
 }
 
-// pass prints the letters that are not printed yet.
+// pass prints the messages that are not printed yet.
 func (v *conversation) pass(ctx context.Context) error {
 	v.asker = v.senders.asker(maxMailDelay)
 	err := errMissed
@@ -200,20 +200,20 @@ func (v *conversation) newFromPartner(ctx context.Context) (fresh []inbox.Entry,
 	}
 	v.opener.Lookup = v.anySender
 	for _, e := range entries {
-		l := v.opener.Skim(e)
+		msg := v.opener.Skim(e)
 		switch {
 		case ctx.Err() != nil:
 			return nil, context.Cause(ctx)
-		case v.partner.Wrote(l):
+		case v.partner.Wrote(msg):
 			fresh = append(fresh, e)
-		case !errors.Is(l.Cause, errRunning) && !errors.Is(l.Cause, fs.ErrNotExist):
-			v.leaveNew(e, l)
+		case !errors.Is(msg.Cause, errRunning) && !errors.Is(msg.Cause, fs.ErrNotExist):
+			v.leaveNew(e, msg)
 		}
 	}
 	return fresh, nil
 }
 
-// anySender is the didcrypt.Lookup for new entries. It waits for the partner's keys, so that the letters keep their order.
+// anySender is the didcrypt.Lookup for new entries. It waits for the partner's keys, so that the messages keep their order.
 func (v *conversation) anySender(id did.ID) (did.Party, error) {
 	if v.partner.has(id) {
 		return v.senders.await(id)
@@ -226,42 +226,42 @@ func (v *conversation) onlyPartner(id did.ID) (did.Party, error) {
 	if v.partner.has(id) {
 		return v.senders.await(id)
 	}
-	return did.Party{}, letter.ErrNotLookedUp
+	return did.Party{}, opening.ErrNotLookedUp
 }
 
 // leaveNew notes a new entry that is not part of the conversation.
-func (v *conversation) leaveNew(e inbox.Entry, l letter.Letter) {
+func (v *conversation) leaveNew(e inbox.Entry, msg opening.Message) {
 	v.notNew[e.ID] = true
-	l.Number = 0 // The entry gets its number when it is printed.
+	msg.Number = 0 // The entry gets its number when it is printed.
 	if !v.noted[e.ID] {
 		v.others++
 	}
-	v.noteDoubt(e, l)
+	v.noteDoubt(e, msg)
 	v.noted[e.ID] = true
-	_, isFormer := v.opener.Contacts.ByFormer(l.From)
-	v.learn(l, isFormer)
+	_, isFormer := v.opener.Contacts.ByFormer(msg.From)
+	v.learn(msg, isFormer)
 }
 
-// noteDoubt keeps a letter that is left out for a notice, if it may be from the partner.
-func (v *conversation) noteDoubt(e inbox.Entry, l letter.Letter) {
-	isDoubtful := v.partner.IsClaimedBy(l)
-	if !isDoubtful && l.Error != "" {
+// noteDoubt keeps a message that is left out for a notice, if it may be from the partner.
+func (v *conversation) noteDoubt(e inbox.Entry, msg opening.Message) {
+	isDoubtful := v.partner.IsClaimedBy(msg)
+	if !isDoubtful && msg.Error != "" {
 		named, err := v.opener.NamedSender(e)
 		isDoubtful = v.partner.has(named) || isTemporary(err)
 	}
 	if !isDoubtful {
 		return
 	}
-	if isTemporary(l.Cause) {
+	if isTemporary(msg.Cause) {
 		v.again = append(v.again, e.ID)
 	}
 	if !v.noted[e.ID] {
 		v.noted[e.ID] = true
-		v.doubtful = append(v.doubtful, letter.Letter{Number: l.Number, Error: l.Error, Cause: l.Cause})
+		v.doubtful = append(v.doubtful, opening.Message{Number: msg.Number, Error: msg.Error, Cause: msg.Cause})
 	}
 }
 
-// listEarlier returns the earlier entries that may be from the partner, and the copies of the letters to the partner. It
+// listEarlier returns the earlier entries that may be from the partner, and the copies of the messages to the partner. It
 // leaves out those that are printed.
 func (v *conversation) listEarlier() (earlier []inbox.Entry, copies []sent.Entry, err error) {
 	earlier, err = v.inbox.SeenExcept(v.notSeen)
@@ -297,7 +297,7 @@ func (v *conversation) warnOnce(err error) {
 	}
 }
 
-// keepLast returns the letters that --last asks for, and counts the others as printed. It opens none of the others.
+// keepLast returns the messages that --last asks for, and counts the others as printed. It opens none of the others.
 func (v *conversation) keepLast(earlier []inbox.Entry, copies []sent.Entry) ([]inbox.Entry, []sent.Entry) {
 	v.opener.Lookup = v.onlyPartner
 	unopened := func(yield func(Turn) bool) {
@@ -357,20 +357,20 @@ func (v *conversation) yieldEntry(ctx context.Context, e inbox.Entry, yield func
 	if e.IsNew() {
 		v.opener.Lookup = v.anySender
 	}
-	l, err := v.opener.OpenIf(e, v.partner.Wrote)
+	msg, err := v.opener.OpenIf(e, v.partner.Wrote)
 	v.noteUnsaved(e, err)
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case v.partner.Wrote(l):
-		if !yield(Turn{Entry: e, Letter: l}) {
+	case v.partner.Wrote(msg):
+		if !yield(Turn{Entry: e, Message: msg}) {
 			return errHalted
 		}
 	case e.IsNew():
-		v.leaveNew(e, l)
+		v.leaveNew(e, msg)
 	default:
 		v.notSeen[e.ID] = true
-		v.noteDoubt(e, l)
+		v.noteDoubt(e, msg)
 	}
 	if e.IsNew() && !v.printed[e.ID] {
 		return inbox.ErrLater
@@ -385,14 +385,14 @@ func (v *conversation) showTurn(ctx context.Context, t Turn) (err error) {
 		v.copies++
 		err = v.screen.ShowOwn(c)
 	} else {
-		l := t.Letter
-		l.Direction = letter.Received
-		if isSame(l.From, v.partner.DID) {
-			l.Contact = v.partner.Name // Several contacts may have one DID.
-		} else if l.Contact == "" {
-			l.Former = v.partner.Name
+		msg := t.Message
+		msg.Direction = opening.Received
+		if isSame(msg.From, v.partner.DID) {
+			msg.Contact = v.partner.Name // Several contacts may have one DID.
+		} else if msg.Contact == "" {
+			msg.Former = v.partner.Name
 		}
-		err = v.present(ctx, t.Entry, l)
+		err = v.present(ctx, t.Entry, msg)
 	}
 	v.printed[t.ID], v.notSeen[t.ID] = err == nil, err == nil
 	return err
@@ -417,18 +417,18 @@ func (v *conversation) summarize() {
 	v.others, v.doubtful = 0, nil
 }
 
-// doubts names the last letter that may be from the partner and is left out, and counts the others.
+// doubts names the last message that may be from the partner and is left out, and counts the others.
 func (v *conversation) doubts() string {
-	l := v.doubtful[len(v.doubtful)-1]
+	msg := v.doubtful[len(v.doubtful)-1]
 	subject, arguments := "a new message", ""
-	if l.Number > 0 {
-		subject, arguments = fmt.Sprint("message ", l.Number), fmt.Sprint(l.Number)
+	if msg.Number > 0 {
+		subject, arguments = fmt.Sprint("message ", msg.Number), fmt.Sprint(msg.Number)
 	}
 	reason := "its sender is not proved"
-	if l.Error != "" {
-		reason = fmt.Sprintf("it does not open (%v)", reasonOf(l.Cause))
+	if msg.Error != "" {
+		reason = fmt.Sprintf("it does not open (%v)", reasonOf(msg.Cause))
 	}
-	if errors.Is(l.Cause, letter.ErrNotLookedUp) && !isTemporary(l.Cause) {
+	if errors.Is(msg.Cause, opening.ErrNotLookedUp) && !isTemporary(msg.Cause) {
 		arguments = "--look-up " + arguments
 	}
 	if more := len(v.doubtful) - 1; more > 0 {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 )
 
 // display prints messages. A message whose sender is slow to look up lets the others pass, and a later pass prints it.
@@ -99,8 +99,8 @@ func (d *display) showEarlier(ctx context.Context) error {
 	var late []inbox.Entry
 	for len(d.earlier) > 0 {
 		e := d.earlier[0]
-		if l := d.open(e, d.asker); !isGone(e, l) {
-			switch err := d.present(ctx, e, l); {
+		if msg := d.open(e, d.asker); !isGone(e, msg) {
+			switch err := d.present(ctx, e, msg); {
 			case errors.Is(err, inbox.ErrLater):
 				late = append(late, e)
 			case err != nil:
@@ -113,9 +113,9 @@ func (d *display) showEarlier(ctx context.Context) error {
 	return nil
 }
 
-// isGone reports whether an entry was deleted since it was listed, or was a part that a letter has claimed.
-func isGone(e inbox.Entry, l letter.Letter) bool {
-	return errors.Is(l.Cause, fs.ErrNotExist) && !paths.IsTaken(e.Path)
+// isGone reports whether an entry was deleted since it was listed, or was a part that a message has claimed.
+func isGone(e inbox.Entry, msg opening.Message) bool {
+	return errors.Is(msg.Cause, fs.ErrNotExist) && !paths.IsTaken(e.Path)
 }
 
 // showAll makes a pass over the earlier and the new messages.
@@ -154,24 +154,24 @@ func (d *display) show(ctx context.Context, e inbox.Entry) error {
 }
 
 // present is like show for an entry that is open.
-func (d *display) present(ctx context.Context, e inbox.Entry, l letter.Letter) error {
+func (d *display) present(ctx context.Context, e inbox.Entry, msg opening.Message) error {
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case errors.Is(l.Cause, errRunning):
+	case errors.Is(msg.Cause, errRunning):
 		return inbox.ErrLater
 	case d.staysNew == e.ID:
 		return inbox.ErrLater
 	}
-	return d.print(d.begin(e, l))
+	return d.print(d.begin(e, msg))
 }
 
 // open opens one message, and saves its attachments.
-func (d *display) open(e inbox.Entry, senders *asker) letter.Letter {
+func (d *display) open(e inbox.Entry, senders *asker) opening.Message {
 	d.opener.OnlyFirst = d.savesOnlyFirst(e)
-	l, err := d.openerWith(senders).Open(e)
+	msg, err := d.openerWith(senders).Open(e)
 	d.noteUnsaved(e, err)
-	return l
+	return msg
 }
 
 // savesOnlyFirst returns Opener.OnlyFirst for an entry.
@@ -185,10 +185,10 @@ func (d *display) hasLookups() bool {
 	return d.asker != nil && d.isWaiting() || len(d.rotations.waiting) > 0 || !d.senders.isEmpty()
 }
 
-// print prints a letter, and then ends its marking.
+// print prints a message, and then ends its marking.
 func (d *display) print(k marking) error {
 	d.shown++
-	if err := d.screen.Show(k.Letter); err != nil {
+	if err := d.screen.Show(k.Message); err != nil {
 		return err
 	}
 	d.end(k)

@@ -1,8 +1,8 @@
 // Package receiving saves the mail of an identity, acknowledges it, looks up its senders, and marks what its owner has seen.
-// It also chooses and orders the letters of a conversation, and tells of the new addresses that letters announce. [Reading]
+// It also chooses and orders the messages of a conversation, and tells of the new addresses that messages announce. [Reading]
 // does all that for a command, and [Mailbox] has the steps for a page.
 //
-// It prints nothing, and sends no letter. The front gets each warning through the Notify of its flags.
+// It prints nothing, and sends no message. The front gets each warning through the Notify of its flags.
 //
 // # From a relay to the folder
 //
@@ -23,7 +23,7 @@
 //	origins.go       adviser: whether lost mail may have come from the policy at another relay
 //	archive.go       adviser: mail that an archive lacks
 //	watch.go         adviser: repeats its questions during --follow, and gives each notice once
-//	parts.go         gatherer: brings loose parts to their letters, and bounds the rest
+//	parts.go         gatherer: brings loose parts to their messages, and bounds the rest
 //
 // # From the folder to the owner
 //
@@ -37,7 +37,7 @@
 //	turns.go         the order of a conversation, for read NAME and for a page
 //	contents.go      what delete NAME chooses from
 //	mailbox.go       Mailbox: the same steps for a page
-//	marker.go        records what follows from a letter that the owner has seen
+//	marker.go        records what follows from a message that the owner has seen
 //	lookups.go       looks up senders in the background
 //	rotation.go      checks the announcements of new addresses
 package receiving

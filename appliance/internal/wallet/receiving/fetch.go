@@ -135,7 +135,7 @@ func (c collector) failureOf(addresses []string, errs []error) error {
 	return nil
 }
 
-// fetchLeftParts fetches again from each relay that has worked, and at which parts are left. Their letter may have come from
+// fetchLeftParts fetches again from each relay that has worked, and at which parts are left. Their message may have come from
 // another relay, or have opened only when it was shown. It sets the errors of these relays, and reports whether there was one.
 func (c collector) fetchLeftParts(ctx context.Context, relays []*client.Client, errs []error) (hasFetched bool) {
 	var running sync.WaitGroup

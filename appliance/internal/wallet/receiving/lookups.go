@@ -14,7 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/network/resolve"
 	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
 )
 
@@ -137,7 +137,7 @@ func (l *lookups) known(id did.ID) (did.Party, error) {
 	a, ok := l.answers[id]
 	l.mu.Unlock()
 	if !ok {
-		return did.Party{}, letter.ErrNotLookedUp
+		return did.Party{}, opening.ErrNotLookedUp
 	}
 	return a.result()
 }
@@ -216,7 +216,7 @@ func (l *lookups) asker(patience time.Duration) *asker {
 	return &asker{lookups: l, left: patience, late: map[did.ID]bool{}}
 }
 
-// party is a didcrypt.Lookup. Once it has returned errRunning for a sender it always does, so that no letter overtakes an
+// party is a didcrypt.Lookup. Once it has returned errRunning for a sender it always does, so that no message overtakes an
 // earlier one of that sender.
 func (a *asker) party(id did.ID) (did.Party, error) {
 	if a.late[id] {
@@ -247,9 +247,9 @@ type temporary struct{ error }
 func (p temporary) Unwrap() error { return p.error }
 
 // errPostponed means that a read could look up a sender, and leaves that to a later one.
-var errPostponed error = temporary{letter.ErrNotLookedUp}
+var errPostponed error = temporary{opening.ErrNotLookedUp}
 
-// isTemporary reports whether a letter that has not opened because of err may open at another try.
+// isTemporary reports whether a message that has not opened because of err may open at another try.
 func isTemporary(err error) bool {
 	if _, ok := errors.AsType[temporary](err); ok {
 		return true
@@ -280,7 +280,7 @@ func (d *directory) refusal(id did.ID) error {
 		return errPostponed
 	case id.Method() != "cid" && !d.flags.LookUp:
 		// A Gatekeeper has each did:cid itself. For other methods it may ask a host that the sender has chosen.
-		return letter.ErrNotLookedUp
+		return opening.ErrNotLookedUp
 	}
 	return nil
 }

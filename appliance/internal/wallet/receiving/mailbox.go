@@ -13,7 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 )
 
@@ -24,8 +24,8 @@ type Mailbox struct {
 	hasLeft atomic.Bool // Watch has left mail at a relay since the last Fetch that removes mail
 
 	mu        sync.Mutex // guards the rest, and so keeps only one envelope in memory
-	opener    letter.Opener
-	rotations *rotations // checks the letters that stay new
+	opener    opening.Opener
+	rotations *rotations // checks the messages that stay new
 }
 
 // OpenMailbox returns the Mailbox of the identity that the flags name. The caller must call Close.
@@ -164,18 +164,18 @@ func (m *Mailbox) NamedSender(e inbox.Entry) did.ID {
 	return named
 }
 
-// Open returns the letter in an entry, which stays new. It waits for no lookup: while one runs, the letter has an error,
+// Open returns the message in an entry, which stays new. It waits for no lookup: while one runs, the message has an error,
 // and lookup is closed when another call can do better. Otherwise lookup is nil.
-func (m *Mailbox) Open(e inbox.Entry) (l letter.Letter, lookup <-chan struct{}) {
+func (m *Mailbox) Open(e inbox.Entry) (msg opening.Message, lookup <-chan struct{}) {
 	return m.openWith(m.opener.Open, e)
 }
 
 // Outline is like Open for a row or a turn. It may use a summary, and has only the names of the attachments.
-func (m *Mailbox) Outline(e inbox.Entry) (l letter.Letter, lookup <-chan struct{}) {
+func (m *Mailbox) Outline(e inbox.Entry) (msg opening.Message, lookup <-chan struct{}) {
 	return m.openWith(m.opener.Outline, e)
 }
 
-func (m *Mailbox) openWith(open func(inbox.Entry) (letter.Letter, error), e inbox.Entry) (l letter.Letter, lookup <-chan struct{}) {
+func (m *Mailbox) openWith(open func(inbox.Entry) (opening.Message, error), e inbox.Entry) (msg opening.Message, lookup <-chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.opener.Lookup = func(id did.ID) (did.Party, error) {
@@ -186,34 +186,34 @@ func (m *Mailbox) openWith(open func(inbox.Entry) (letter.Letter, error), e inbo
 		}
 		return party, err
 	}
-	l, _ = open(e) // MarkRead tries again to save the sender's keys, and reports the error
-	if c, ok := m.opener.Contacts.ByFormer(l.From); ok && l.Proved {
-		l.Former, l.AfterChange = c.Name, l.New || m.c.inbox.Marks().Has(e, inbox.Former)
+	msg, _ = open(e) // MarkRead tries again to save the sender's keys, and reports the error
+	if c, ok := m.opener.Contacts.ByFormer(msg.From); ok && msg.Proved {
+		msg.Former, msg.AfterChange = c.Name, msg.New || m.c.inbox.Marks().Has(e, inbox.Former)
 	}
-	if l.New { // the owner may write to the old address, or delete this letter, without ever opening it
-		m.rotations.check(m.opener.Contacts, l, l.AfterChange)
+	if msg.New { // the owner may write to the old address, or delete this message, without ever opening it
+		m.rotations.check(m.opener.Contacts, msg, msg.AfterChange)
 		m.rotations.tell(m.opener.Contacts)
 	}
-	return l, lookup
+	return msg, lookup
 }
 
-// Shard is like letter.Opener.Shard.
+// Shard is like opening.Opener.Shard.
 func (m *Mailbox) Shard(s inbox.Shard, version string, maxBytes int64) string {
 	return m.opener.Shard(s, version, maxBytes)
 }
 
-// KeepShard is like letter.Opener.KeepShard.
+// KeepShard is like opening.Opener.KeepShard.
 func (m *Mailbox) KeepShard(s inbox.Shard, version string, text []byte, sources []string) {
 	m.opener.KeepShard(s, version, text, sources)
 }
 
-// Copies returns the owner's copies of the letters to these DIDs, oldest first. It opens none.
+// Copies returns the owner's copies of the messages to these DIDs, oldest first. It opens none.
 func (m *Mailbox) Copies(to ...did.ID) ([]sent.Entry, error) {
 	return sent.In(string(m.c.inbox)).List(m.c.owner.DID(), to...)
 }
 
 // OpenCopy opens a copy. One that does not open has an error.
-func (m *Mailbox) OpenCopy(e sent.Entry) letter.Copy {
+func (m *Mailbox) OpenCopy(e sent.Entry) opening.Copy {
 	return openCopy(e, wallet.SecretsOf(m.c.owner))
 }
 
@@ -229,17 +229,17 @@ func (m *Mailbox) MarkRead(ctx context.Context, entries []inbox.Entry) error {
 	var sender contacts.Contact
 	mark := func(e inbox.Entry) error {
 		m.mu.Lock()
-		l, err := marks.opener.ForMarking(e)
+		msg, err := marks.opener.ForMarking(e)
 		m.mu.Unlock()
 		marks.noteUnsaved(e, err)
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case isTemporary(l.Cause), errors.Is(l.Cause, errRunning):
+		case isTemporary(msg.Cause), errors.Is(msg.Cause, errRunning):
 			return inbox.ErrLater
 		}
-		sender, _ = marks.opener.Contacts.Of(l.From)
-		marks.end(marks.begin(e, l))
+		sender, _ = marks.opener.Contacts.Of(msg.From)
+		marks.end(marks.begin(e, msg))
 		return nil
 	}
 	var errUnread error

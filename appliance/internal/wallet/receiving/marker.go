@@ -11,16 +11,16 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 )
 
-// marker records what follows from a letter that its owner sees: whether it needs another try, whether it is from a former
-// address, and what it announces. It shows no letter.
+// marker records what follows from a message that its owner sees: whether it needs another try, whether it is from a former
+// address, and what it announces. It shows no message.
 type marker struct {
 	flags  FetchFlags
 	inbox  inbox.Inbox
-	opener letter.Opener
+	opener opening.Opener
 	book   paths.Cache[contacts.Book]
 
 	rotations             *rotations
@@ -28,7 +28,7 @@ type marker struct {
 	lastHeard             did.ID // The announcements know that this sender has written.
 	warnedOfAnnouncements bool   // The user was told that the announcements cannot be changed.
 
-	failed        []failure // the letters that have not opened since the last warning
+	failed        []failure // the messages that have not opened since the last warning
 	staysNew      string    // the id of the entry that was last opened, if only staying new keeps it from a deletion by age
 	contactsStale bool      // the contacts may have changed
 	unsaved       error     // the first error of saving a part of a message
@@ -54,37 +54,37 @@ func (m *marker) close(ctx context.Context) {
 	}
 }
 
-// marking is a letter between begin and end, as its owner is to see it.
+// marking is a message between begin and end, as its owner is to see it.
 type marking struct {
-	letter.Letter
+	opening.Message
 	entry       inbox.Entry
-	formerOwner string // the contact that had left the sender's DID when the letter was first read, or ""
+	formerOwner string // the contact that had left the sender's DID when the message was first read, or ""
 	unmarks     bool   // the entry has the mark inbox.Retry, and needs no further try
 }
 
 // begin saves the marks that an entry needs before it is shown.
-func (m *marker) begin(e inbox.Entry, l letter.Letter) marking {
-	k := marking{Letter: l, entry: e}
+func (m *marker) begin(e inbox.Entry, msg opening.Message) marking {
+	k := marking{Message: msg, entry: e}
 	switch {
-	case isTemporary(l.Cause):
-		m.mark(e, l)
-	case !errors.Is(l.Cause, letter.ErrNotLookedUp) && m.inbox.Marks().Has(e, inbox.Retry):
-		k.New, k.unmarks = l.New || l.Cause == nil, true
+	case isTemporary(msg.Cause):
+		m.mark(e, msg)
+	case !errors.Is(msg.Cause, opening.ErrNotLookedUp) && m.inbox.Marks().Has(e, inbox.Retry):
+		k.New, k.unmarks = msg.New || msg.Cause == nil, true
 	}
-	m.noteError(e, k.Letter)
-	if c, afterChange := m.formerOwner(e, k.Letter); afterChange {
+	m.noteError(e, k.Message)
+	if c, afterChange := m.formerOwner(e, k.Message); afterChange {
 		k.formerOwner = c.Name
 	}
-	k.AfterChange = k.formerOwner != "" && l.Former != ""
+	k.AfterChange = k.formerOwner != "" && msg.Former != ""
 	return k
 }
 
-// end records that a letter was shown.
+// end records that a message was shown.
 func (m *marker) end(k marking) {
 	if k.formerOwner != "" {
 		m.flags.Notify.Warn("message %d is from a former address of %s, and was first read after you changed that contact: somebody else may have its key", k.Number, k.formerOwner)
 	}
-	m.learn(k.Letter, k.formerOwner != "")
+	m.learn(k.Message, k.formerOwner != "")
 	if !k.unmarks {
 		return
 	}
@@ -108,31 +108,31 @@ func (m *marker) remindOfMove(c contacts.Contact) {
 	}
 }
 
-// mark has a later read try a letter again.
-func (m *marker) mark(e inbox.Entry, l letter.Letter) {
-	if !e.IsNew() && errors.Is(l.Cause, errPostponed) {
+// mark has a later read try a message again.
+func (m *marker) mark(e inbox.Entry, msg opening.Message) {
+	if !e.IsNew() && errors.Is(msg.Cause, errPostponed) {
 		return // nothing was learned that could change the earlier result
 	}
-	sender := did.ID(l.Claimed)
+	sender := did.ID(msg.Claimed)
 	if err := m.inbox.Marks().SetUnopened(e, sender); err != nil {
 		m.flags.Notify.Warn("message %d is not tried again, because that cannot be saved: %v; %s", e.Number, err, tryByHand(e.Number, sender))
 		return
 	}
-	m.failed = append(m.failed, failure{inbox.Unopened{Entry: e, Sender: sender, Since: time.Now()}, l.Cause})
+	m.failed = append(m.failed, failure{inbox.Unopened{Entry: e, Sender: sender, Since: time.Now()}, msg.Cause})
 }
 
 // noteError sets or removes the mark inbox.Failed of an entry. After a failure, read NUMBER still saves the attachments.
-func (m *marker) noteError(e inbox.Entry, l letter.Letter) {
+func (m *marker) noteError(e inbox.Entry, msg opening.Message) {
 	switch {
-	case l.Error == "" && !e.IsNew():
+	case msg.Error == "" && !e.IsNew():
 		m.inbox.Marks().Remove(e, inbox.Failed)
-	case l.Error != "" && (e.IsNew() || m.inbox.Marks().Has(e, inbox.Retry)):
+	case msg.Error != "" && (e.IsNew() || m.inbox.Marks().Has(e, inbox.Retry)):
 		m.inbox.Marks().Set(e, inbox.Failed)
 	}
 }
 
 // openerWith returns the opener with the present contacts, and with an asker for its lookups.
-func (m *marker) openerWith(senders *asker) *letter.Opener {
+func (m *marker) openerWith(senders *asker) *opening.Opener {
 	if m.contactsStale {
 		m.reloadContacts()
 	}
@@ -156,7 +156,7 @@ func (m *marker) bookFiles() []string {
 // noteUnsaved keeps an error of opening an entry, which may be nil, for the end of the command.
 func (m *marker) noteUnsaved(e inbox.Entry, err error) {
 	m.staysNew = ""
-	if e.IsNew() && errors.Is(err, letter.ErrUnmarked) {
+	if e.IsNew() && errors.Is(err, opening.ErrUnmarked) {
 		m.staysNew = e.ID
 		m.flags.Notify.Warn("a message stays new: %v", err)
 		m.unsaved = cmp.Or(m.unsaved, errors.New("a message is not shown, because its files cannot be saved"))
@@ -165,15 +165,15 @@ func (m *marker) noteUnsaved(e inbox.Entry, err error) {
 	}
 }
 
-// learn takes from a letter what it says about its sender, whether or not it is printed.
-func (m *marker) learn(l letter.Letter, afterChange bool) {
-	m.rotations.check(m.opener.Contacts, l, afterChange)
-	if !l.Proved || l.From == m.lastHeard {
+// learn takes from a message what it says about its sender, whether or not it is printed.
+func (m *marker) learn(msg opening.Message, afterChange bool) {
+	m.rotations.check(m.opener.Contacts, msg, afterChange)
+	if !msg.Proved || msg.From == m.lastHeard {
 		return
 	}
-	m.lastHeard = l.From
-	ids := []did.ID{l.From}
-	if c, ok := m.opener.Contacts.Of(l.From); ok { // The contact may have been told at a former address.
+	m.lastHeard = msg.From
+	ids := []did.ID{msg.From}
+	if c, ok := m.opener.Contacts.Of(msg.From); ok { // The contact may have been told at a former address.
 		ids = append(ids, m.opener.Contacts.FormerOf(c)...)
 	}
 	for _, id := range ids {
@@ -184,22 +184,22 @@ func (m *marker) learn(l letter.Letter, afterChange bool) {
 	}
 }
 
-// formerOwner returns the contact that had the DID of a letter's proved sender, if the letter was first read after the
-// contact's change. It marks a new letter, so that later reads tell it from the earlier ones. A letter that lacks the key
+// formerOwner returns the contact that had the DID of a message's proved sender, if the message was first read after the
+// contact's change. It marks a new message, so that later reads tell it from the earlier ones. A message that lacks the key
 // of its sender gets the mark too, because it is no longer new when it opens.
-func (m *marker) formerOwner(e inbox.Entry, l letter.Letter) (contacts.Contact, bool) {
-	sender := l.From
-	if l.Error != "" {
-		sender = did.ID(l.Claimed)
+func (m *marker) formerOwner(e inbox.Entry, msg opening.Message) (contacts.Contact, bool) {
+	sender := msg.From
+	if msg.Error != "" {
+		sender = did.ID(msg.Claimed)
 	}
 	c, ok := m.opener.Contacts.ByFormer(sender)
-	if !ok || !l.New {
-		return c, ok && l.Proved && m.inbox.Marks().Has(e, inbox.Former)
+	if !ok || !msg.New {
+		return c, ok && msg.Proved && m.inbox.Marks().Has(e, inbox.Former)
 	}
 	if err := m.inbox.Marks().Set(e, inbox.Former); err != nil {
 		m.flags.Notify.Warn("a later read cannot tell that message %d was first read after the change of %s: %v", e.Number, c.Name, err)
 	}
-	return c, l.Proved
+	return c, msg.Proved
 }
 
 // withUnsaved returns the error of a read. An attachment that cannot be saved decides its exit code, whatever a relay does.

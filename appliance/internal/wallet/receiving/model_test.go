@@ -17,8 +17,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
 
@@ -257,14 +257,14 @@ func (h *history) flags() FetchFlags {
 var errStopped = errors.New("standard output is closed")
 
 // Show implements Screen.
-func (h *history) Show(l letter.Letter) error {
+func (h *history) Show(l opening.Message) error {
 	h.saveServed()
 	if h.fault.StopsPrint {
 		m := h.messageIn(l)
 		m.hasStrayFile = m.hasStrayFile || m.number == 0
 		return errStopped
 	}
-	h.see(l, l.New, func(a letter.Attachment) []byte {
+	h.see(l, l.New, func(a opening.Attachment) []byte {
 		content, _ := os.ReadFile(a.Path)
 		return content
 	})
@@ -272,12 +272,12 @@ func (h *history) Show(l letter.Letter) error {
 }
 
 // ShowOwn implements Screen.
-func (h *history) ShowOwn(letter.Copy) error { return nil }
+func (h *history) ShowOwn(opening.Copy) error { return nil }
 
 // Finish implements Screen.
 func (h *history) Finish() {}
 
-func (h *history) messageIn(l letter.Letter) *modelMessage {
+func (h *history) messageIn(l opening.Message) *modelMessage {
 	i := slices.IndexFunc(h.messages, func(m *modelMessage) bool { return l.Text != nil && m.letter.name == *l.Text })
 	if i < 0 || !h.messages[i].letter.isSaved {
 		h.t.Fatalf("message %d is a part, or is deleted", l.Number)
@@ -286,7 +286,7 @@ func (h *history) messageIn(l letter.Letter) *modelMessage {
 }
 
 // see checks a letter that the owner sees, and notes its whole files.
-func (h *history) see(l letter.Letter, isNew bool, contentOf func(letter.Attachment) []byte) {
+func (h *history) see(l opening.Message, isNew bool, contentOf func(opening.Attachment) []byte) {
 	h.t.Logf("the owner sees %d, new: %t, with %d files and the error %q", l.Number, isNew, len(l.Attachments), l.Error)
 	m := h.messageIn(l)
 	hasNews := m.number == 0 || m.isSavedLate
@@ -357,7 +357,7 @@ func (h *history) usePage() {
 		l, _ := page.Open(e)
 		h.must(page.MarkRead(h.t.Context(), []inbox.Entry{e}))
 		l.Number = h.entryOf(page, h.messageOf(e)).Number
-		h.see(l, isUnread, func(a letter.Attachment) []byte {
+		h.see(l, isUnread, func(a opening.Attachment) []byte {
 			var content strings.Builder
 			a.Parts.WriteTo(&content)
 			return []byte(content.String())

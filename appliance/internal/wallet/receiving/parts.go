@@ -13,11 +13,11 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
-// Anybody can send parts, and never send their letter.
+// Anybody can send parts, and never send their message.
 const (
 	looseLifetime = 7 * 24 * time.Hour
 	maxLooseFiles = 16_384
@@ -26,13 +26,13 @@ const (
 	maxLooseRoom = 8 << 30
 )
 
-// claimant is a letter that lacks a part.
+// claimant is a message that lacks a part.
 type claimant struct {
 	id          string
 	isOfContact bool
 }
 
-// gatherer brings loose parts to their letters, and removes those that stay without one. It is safe for concurrent use.
+// gatherer brings loose parts to their messages, and removes those that stay without one. It is safe for concurrent use.
 type gatherer struct {
 	account
 
@@ -48,14 +48,14 @@ type gatherer struct {
 	hasWarned      bool // the user was warned of the present failure
 }
 
-// gather lets the letters claim the loose parts. Unless the read is offline, it then removes the parts that have waited too
+// gather lets the messages claim the loose parts. Unless the read is offline, it then removes the parts that have waited too
 // long, and reports the rest once one of them is older than silence. drained is a time at which all relays had no further mail,
 // or zero. A failure is only a warning.
 func (g *gatherer) gather(ctx context.Context, drained time.Time, silence time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	defer g.tellOfDeclined()
-	if g.flags.Archive || g.flags.Keep || g.hasFixedRelays() { // the letter may be where this read does not take it from
+	if g.flags.Archive || g.flags.Keep || g.hasFixedRelays() { // the message may be where this read does not take it from
 		drained = time.Time{}
 	}
 	err := g.withInbox(func() error { return g.sortLoose(ctx, drained, silence) })
@@ -89,7 +89,7 @@ func (g *gatherer) sortLoose(ctx context.Context, drained time.Time, silence tim
 }
 
 // review is like gather during a fetch. Above the bound, or if the disk is full, it removes the parts that are a week old,
-// and then those that are atRelay. It reports whether it has removed any. For each part in lacking, it enters the letter
+// and then those that are atRelay. It reports whether it has removed any. For each part in lacking, it enters the message
 // that lacks it. A later gather warns of failures.
 func (g *gatherer) review(ctx context.Context, atRelay map[string]bool, lacking map[string]claimant, isFull bool) (hasFreed bool) {
 	g.mu.Lock()
@@ -167,35 +167,35 @@ func (g *gatherer) lastRefusal(relay *client.Client) time.Time {
 	return last
 }
 
-// letClaim lets the new letters claim, and then the earlier ones that seen returns. It returns the parts that stay loose, also
+// letClaim lets the new messages claim, and then the earlier ones that seen returns. It returns the parts that stay loose, also
 // with an error. lacking is the argument of review, or nil.
 func (g *gatherer) letClaim(ctx context.Context, loose inbox.LooseParts, seen func() ([]inbox.Entry, error), lacking map[string]claimant) (inbox.LooseParts, error) {
 	opener := g.offlineOpener()
-	opener.Lacks = func(letter inbox.Entry, isOfContact bool, part string) {
+	opener.Lacks = func(message inbox.Entry, isOfContact bool, part string) {
 		if _, isAsked := lacking[part]; isAsked {
-			lacking[part] = claimant{letter.ID, isOfContact}
+			lacking[part] = claimant{message.ID, isOfContact}
 		}
 	}
 	err := g.claimAll(ctx, opener, seen)
 	return slices.DeleteFunc(loose, func(p inbox.LoosePart) bool { return !g.inbox.Loose().Has(p.ID) }), err
 }
 
-func (a account) offlineOpener() *letter.Opener {
+func (a account) offlineOpener() *opening.Opener {
 	book, _ := a.flags.ReadBook() // the display warns of the error
 	return wallet.OfflineOpener(a.owner, a.inbox, book)
 }
 
-func (g *gatherer) claimAll(ctx context.Context, opener *letter.Opener, seen func() ([]inbox.Entry, error)) error {
+func (g *gatherer) claimAll(ctx context.Context, opener *opening.Opener, seen func() ([]inbox.Entry, error)) error {
 	fresh, err := g.inbox.NewExcept(g.linkless)
 	if err := cmp.Or(err, g.claim(ctx, opener, fresh)); err != nil {
 		return err
 	}
-	earlier, err := seen() // a letter that has moved meanwhile is in this list
+	earlier, err := seen() // a message that has moved meanwhile is in this list
 	return cmp.Or(err, g.claim(ctx, opener, earlier))
 }
 
-// claim lets each of the letters claim, unless it is known to have no parts.
-func (g *gatherer) claim(ctx context.Context, opener *letter.Opener, entries []inbox.Entry) (err error) {
+// claim lets each of the messages claim, unless it is known to have no parts.
+func (g *gatherer) claim(ctx context.Context, opener *opening.Opener, entries []inbox.Entry) (err error) {
 	if g.linkless == nil {
 		g.linkless = map[string]bool{}
 	}

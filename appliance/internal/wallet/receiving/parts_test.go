@@ -20,8 +20,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
 
@@ -96,7 +96,7 @@ func (r *reader) fetch(t *testing.T, arguments string) (stdout, stderr string) {
 func filesIn(t *testing.T, stdout string) string {
 	var all []string
 	for line := range strings.Lines(stdout) {
-		var l letter.Letter
+		var l opening.Message
 		must(t, json.Unmarshal([]byte(line), &l))
 		all = append(all, fmt.Sprint("#", l.Number))
 		for _, a := range l.Attachments {

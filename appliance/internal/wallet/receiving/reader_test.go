@@ -18,8 +18,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
@@ -151,14 +151,14 @@ func (r Reading) print(ctx context.Context) error { return r.Show(ctx, plainScre
 // plainScreen prints letters to standard output.
 type plainScreen struct{ asJSON bool }
 
-func (s plainScreen) Show(l letter.Letter) error {
+func (s plainScreen) Show(l opening.Message) error {
 	if s.asJSON {
 		return l.WriteJSON(os.Stdout)
 	}
 	return l.Print(os.Stdout, time.Local, 0)
 }
 
-func (s plainScreen) ShowOwn(c letter.Copy) error {
+func (s plainScreen) ShowOwn(c opening.Copy) error {
 	if s.asJSON {
 		return c.WriteJSON(os.Stdout)
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/flagtype"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
 )
 
@@ -34,13 +34,13 @@ type Reading struct {
 	Silences    *transport.Silences // learns which fetches have timed out; may be nil
 }
 
-// Screen shows the letters of a Reading.
+// Screen shows the messages of a Reading.
 type Screen interface {
-	// Show shows a received letter. The letter counts as read once Show has returned nil.
-	Show(letter.Letter) error
+	// Show shows a received message. The message counts as read once Show has returned nil.
+	Show(opening.Message) error
 	// ShowOwn shows the owner's side of a conversation.
-	ShowOwn(letter.Copy) error
-	// Finish is called after the last letter, and before the last notices.
+	ShowOwn(opening.Copy) error
+	// Finish is called after the last message, and before the last notices.
 	Finish()
 }
 

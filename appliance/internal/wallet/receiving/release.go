@@ -12,16 +12,16 @@ import (
 )
 
 const (
-	// uploadTime is how long a part stays at the relay for its letter. Its sender posts all parts again after that.
+	// uploadTime is how long a part stays at the relay for its message. Its sender posts all parts again after that.
 	uploadTime = 24 * time.Hour
 	// minPartBytes is what a small part counts as, because a share also limits the number of messages.
 	minPartBytes = 4 << 10
 )
 
-// errNoRoom means that a fetch has saved all mail, except for parts that a contact's letter lacks.
+// errNoRoom means that a fetch has saved all mail, except for parts that a contact's message lacks.
 var errNoRoom = errors.New("parts of a file stay at the relay, because there is no space left for them")
 
-// finishParts fetches the parts that letters lack and the declined messages, as far as they fit. It removes the parts that need
+// finishParts fetches the parts that messages lack and the declined messages, as far as they fit. It removes the parts that need
 // not stay at the relay.
 func (v *visit) finishParts(ctx context.Context) error {
 	if v.wanted = v.declinedThatFit(); len(v.wanted) > 0 {
@@ -40,11 +40,11 @@ func (v *visit) finishParts(ctx context.Context) error {
 	var err error
 	fitting := v.lackingThatFit()
 	for _, p := range v.left.Parts {
-		switch letter := v.lacking[p.ID]; {
+		switch message := v.lacking[p.ID]; {
 		case p.IsDeclined:
 			v.awaitsRoom = true
-		case letter.id == "", fitting[p.ID] && !v.isFull:
-		case letter.isOfContact:
+		case message.id == "", fitting[p.ID] && !v.isFull:
+		case message.isOfContact:
 			err = fmt.Errorf("%w in %s", errNoRoom, v.inbox)
 		default:
 			v.awaitsRoom = true
@@ -53,33 +53,33 @@ func (v *visit) finishParts(ctx context.Context) error {
 	return err
 }
 
-// lackingThatFit returns the lacking parts of the letters for which the disk has room.
+// lackingThatFit returns the lacking parts of the messages for which the disk has room.
 func (v *visit) lackingThatFit() map[string]bool {
 	needs, isCounted := map[claimant]int64{}, map[string]bool{}
 	for _, p := range v.left.Parts {
-		letter, bytes := v.lacking[p.ID], p.Bytes
-		if !letter.isOfContact {
+		message, bytes := v.lacking[p.ID], p.Bytes
+		if !message.isOfContact {
 			bytes = inbox.CostOf(bytes)
 		}
-		if letter.id != "" && !isCounted[p.ID] {
-			needs[letter] += bytes
+		if message.id != "" && !isCounted[p.ID] {
+			needs[message] += bytes
 			isCounted[p.ID] = true
 		}
 	}
 	room, fits := inbox.RoomAt(string(v.inbox)), map[claimant]bool{}
-	for letter, bytes := range needs {
-		if letter.isOfContact && bytes <= room.Free {
-			fits[letter], room = true, inbox.Room{Free: room.Free - bytes, Spare: room.Spare - bytes}
+	for message, bytes := range needs {
+		if message.isOfContact && bytes <= room.Free {
+			fits[message], room = true, inbox.Room{Free: room.Free - bytes, Spare: room.Spare - bytes}
 		}
 	}
-	for letter, bytes := range needs {
-		if !letter.isOfContact && bytes <= room.Spare {
-			fits[letter], room.Spare = true, room.Spare-bytes
+	for message, bytes := range needs {
+		if !message.isOfContact && bytes <= room.Spare {
+			fits[message], room.Spare = true, room.Spare-bytes
 		}
 	}
 	wanted := map[string]bool{}
-	for id, letter := range v.lacking {
-		if fits[letter] {
+	for id, message := range v.lacking {
+		if fits[message] {
 			wanted[id] = true
 		}
 	}
@@ -114,7 +114,7 @@ func (v *visit) looseAmong(parts []inbox.LeftPart) []inbox.LeftPart {
 	return slices.DeleteFunc(slices.Clone(parts), func(p inbox.LeftPart) bool { return !v.isLoose(p) })
 }
 
-// due returns the parts that letters have claimed, and the others that must not wait for their letter.
+// due returns the parts that messages have claimed, and the others that must not wait for their message.
 func (v *visit) due() (claimed, due []inbox.LeftPart, err error) {
 	isClaimed, err := v.inbox.Claims().Claimed(v.left.IDs())
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 )
 
 // lookupInterval is the time between two downloads of a declined message that only claims to be from a contact.
@@ -25,21 +25,21 @@ func (v *visit) takesMessage(ctx context.Context, e inbox.Entry, m client.Messag
 	opener := v.offlineOpener()
 	opener.Lookup = func(id did.ID) (did.Party, error) {
 		if _, isContact := opener.Contacts.Of(id); !isContact {
-			return did.Party{}, letter.ErrNotLookedUp
+			return did.Party{}, opening.ErrNotLookedUp
 		}
 		answer := v.senders.start(id)
 		<-answer.done
 		return answer.result()
 	}
-	l := opener.SenderOf(e, []byte(m.Envelope))
-	if l.Contact != "" || l.From.Canonical() == v.owner.DID().Canonical() {
+	msg := opener.SenderOf(e, []byte(m.Envelope))
+	if msg.Contact != "" || msg.From.Canonical() == v.owner.DID().Canonical() {
 		return true
 	}
-	sender, declined := l.From, leftOf(e, m)
-	if unknown, ok := errors.AsType[*didcrypt.SenderError](l.Cause); ok {
+	sender, declined := msg.From, leftOf(e, m)
+	if unknown, ok := errors.AsType[*didcrypt.SenderError](msg.Cause); ok {
 		sender = unknown.Sender
 	}
-	declined.IsDeclined, declined.Sender, declined.IsProved = true, inbox.SenderKey(sender), l.Proved
+	declined.IsDeclined, declined.Sender, declined.IsProved = true, inbox.SenderKey(sender), msg.Proved
 	v.list(declined)
 	return false
 }

@@ -12,13 +12,13 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 )
 
 const (
-	// retryFor is how long an unopened letter is tried. After that it gets one last try, which needs a lookup.
+	// retryFor is how long an unopened message is tried. After that it gets one last try, which needs a lookup.
 	retryFor = 30 * 24 * time.Hour
-	// maxRoundFailures ends the lookups of a round, so that a node that is down gets few requests for any number of letters.
+	// maxRoundFailures ends the lookups of a round, so that a node that is down gets few requests for any number of messages.
 	maxRoundFailures = 8
 	// longWaitInterval is the time between two reads that wait for a node that hangs.
 	longWaitInterval = 5 * time.Minute
@@ -26,34 +26,34 @@ const (
 	maxRoundPause = time.Minute
 )
 
-// failure is a letter that stays unopened for now.
+// failure is a message that stays unopened for now.
 type failure struct {
 	inbox.Unopened
 	cause error
 }
 
-// round is one try of all letters that earlier passes have left unopened. It has its own lookups, so that those of new
+// round is one try of all messages that earlier passes have left unopened. It has its own lookups, so that those of new
 // mail never queue behind them.
 type round struct {
-	display *display
-	senders *lookups
-	started time.Time
-	letters []inbox.Unopened // the letters that are not decided yet
-	failed  []failure
+	display  *display
+	senders  *lookups
+	started  time.Time
+	messages []inbox.Unopened // the messages that are not decided yet
+	failed   []failure
 }
 
-// startRound begins the lookups for the unopened letters. The caller must call close.
+// startRound begins the lookups for the unopened messages. The caller must call close.
 func (d *display) startRound(ctx context.Context) *round {
-	letters, err := d.unopened.Get(d.inbox.Marks().Unopened, d.inbox.Folders()...)
+	messages, err := d.unopened.Get(d.inbox.Marks().Unopened, d.inbox.Folders()...)
 	if err != nil && !d.listFailed {
 		d.flags.Notify.Warn("messages that have not opened cannot be tried again: %v", err)
 	}
 	d.listFailed = err != nil
-	r := &round{display: d, senders: newLookups(ctx, d.senders.finder, maxRoundFailures), started: time.Now(), letters: slices.Clone(letters)}
+	r := &round{display: d, senders: newLookups(ctx, d.senders.finder, maxRoundFailures), started: time.Now(), messages: slices.Clone(messages)}
 	// Contacts come first and the others by chance, so that senders whose lookups always fail cannot use up each round.
 	var contacts, strangers []did.ID
-	for _, i := range rand.Perm(len(letters)) {
-		id := letters[i].Sender
+	for _, i := range rand.Perm(len(messages)) {
+		id := messages[i].Sender
 		if _, ok := d.opener.Contacts.Of(id); ok {
 			contacts = append(contacts, id)
 		} else if id != "" {
@@ -66,25 +66,25 @@ func (d *display) startRound(ctx context.Context) *round {
 	return r
 }
 
-// addCompleted adds the letters that late parts have completed since the start of the round.
+// addCompleted adds the messages that late parts have completed since the start of the round.
 func (r *round) addCompleted() {
 	marked, _ := r.display.inbox.Marks().Unopened() // startRound has warned of the error
 	for _, u := range marked {
 		if u.IsCompleted { // the round may know it by an earlier mark
-			r.letters = append(slices.DeleteFunc(r.letters, func(known inbox.Unopened) bool { return known.ID == u.ID }), u)
+			r.messages = append(slices.DeleteFunc(r.messages, func(known inbox.Unopened) bool { return known.ID == u.ID }), u)
 		}
 	}
 }
 
 func (r *round) close() { r.senders.close() }
 
-// show prints the letters that open with the answers so far. It waits for no lookup.
+// show prints the messages that open with the answers so far. It waits for no lookup.
 func (r *round) show(ctx context.Context) error {
 	senders := r.senders.asker(0)
-	letters := r.letters
-	r.letters = nil
-	// The envelope of a letter is read only when there is news of its sender.
-	due := slices.DeleteFunc(letters, func(u inbox.Unopened) bool {
+	messages := r.messages
+	r.messages = nil
+	// The envelope of a message is read only when there is news of its sender.
+	due := slices.DeleteFunc(messages, func(u inbox.Unopened) bool {
 		if r.display.skipsRetry(u) {
 			return true
 		}
@@ -95,30 +95,30 @@ func (r *round) show(ctx context.Context) error {
 		return r.keeps(u, err)
 	})
 	return r.display.inbox.Marks().ShowUnopened(ctx, due, func(u inbox.Unopened) error {
-		l := r.display.open(u.Entry, senders)
+		msg := r.display.open(u.Entry, senders)
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case r.keeps(u, l.Cause):
+		case r.keeps(u, msg.Cause):
 			return inbox.ErrLater
-		case l.Cause != nil:
-			return r.display.flags.Notify.WarnEach([]string{fmt.Sprintf("message %d is not tried again: %s", u.Number, whyGivenUp(u, l.Cause))})
+		case msg.Cause != nil:
+			return r.display.flags.Notify.WarnEach([]string{fmt.Sprintf("message %d is not tried again: %s", u.Number, whyGivenUp(u, msg.Cause))})
 		}
 		r.display.cursors.expire(time.Now())
-		k := r.display.begin(u.Entry, l)
+		k := r.display.begin(u.Entry, msg)
 		k.unmarks = false // ShowUnopened removes the mark
 		return r.display.print(k)
 	})
 }
 
-// keeps reports whether a letter stays unopened after err, and notes it for this round or the next.
+// keeps reports whether a message stays unopened after err, and notes it for this round or the next.
 func (r *round) keeps(u inbox.Unopened, err error) bool {
 	switch {
 	case errors.Is(err, errRunning):
-		r.letters = append(r.letters, u)
-	case !isTemporary(err) && !errors.Is(err, letter.ErrNotLookedUp):
+		r.messages = append(r.messages, u)
+	case !isTemporary(err) && !errors.Is(err, opening.ErrNotLookedUp):
 		return false
-	case isDueForLastTry(u) && !r.display.flags.Offline && !errors.Is(err, letter.ErrNotLookedUp):
+	case isDueForLastTry(u) && !r.display.flags.Offline && !errors.Is(err, opening.ErrNotLookedUp):
 		return false
 	default:
 		r.failed = append(r.failed, failure{u, err})
@@ -128,7 +128,7 @@ func (r *round) keeps(u inbox.Unopened, err error) bool {
 
 func isDueForLastTry(u inbox.Unopened) bool { return time.Since(u.Since).Abs() > retryFor }
 
-// finish calls show until each letter is decided, or a read may wait no longer.
+// finish calls show until each message is decided, or a read may wait no longer.
 func (r *round) finish(ctx context.Context, show func() error) error {
 	isLong := r.mayWaitLong()
 	limited := ctx
@@ -137,7 +137,7 @@ func (r *round) finish(ctx context.Context, show func() error) error {
 		limited, cancel = context.WithDeadline(ctx, r.started.Add(maxMailDelay))
 		defer cancel()
 	}
-	for inTime := true; inTime && len(r.letters) > 0; {
+	for inTime := true; inTime && len(r.messages) > 0; {
 		inTime = r.senders.wait(limited)
 		if err := show(); err != nil {
 			return err
@@ -146,21 +146,21 @@ func (r *round) finish(ctx context.Context, show func() error) error {
 	if isLong && len(r.failed) > 0 && r.senders.wereSlow() {
 		r.display.inbox.Marks().NoteWait() // after a failure, the next read waits again
 	}
-	for _, u := range r.letters {
+	for _, u := range r.messages {
 		r.failed = append(r.failed, failure{u, errors.New("its lookup is slow")})
 	}
 	return context.Cause(ctx)
 }
 
 // mayWaitLong reports whether a read waits until the lookups end. Some must, because a node may be slow and work. A read
-// with mail for its caller leaves that to another, unless a letter has waited for long.
+// with mail for its caller leaves that to another, unless a message has waited for long.
 func (r *round) mayWaitLong() bool {
 	isLongAgo := func(t time.Time) bool { return time.Since(t).Abs() > longWaitInterval }
-	isOverdue := slices.ContainsFunc(r.letters, func(u inbox.Unopened) bool { return isLongAgo(u.Since) })
+	isOverdue := slices.ContainsFunc(r.messages, func(u inbox.Unopened) bool { return isLongAgo(u.Since) })
 	return isLongAgo(r.display.inbox.Marks().Waited()) && (r.display.shown == 0 || isOverdue)
 }
 
-// pauseAfter returns the time until the next round of --follow: a quarter of the time that the latest letter has waited.
+// pauseAfter returns the time until the next round of --follow: a quarter of the time that the latest message has waited.
 func pauseAfter(failed []failure) time.Duration {
 	if len(failed) == 0 {
 		return 0
@@ -181,7 +181,7 @@ type follower struct {
 
 	files       paths.Watch
 	isComplete  bool // the last call of show has left nothing for the next
-	hasUnopened bool // the last round has left letters for the next
+	hasUnopened bool // the last round has left messages for the next
 }
 
 // isDue reports whether show has work. It reads no file.
@@ -221,7 +221,7 @@ func (f *follower) retry(ctx context.Context) error {
 		f.round = f.startRound(ctx)
 	}
 	err := f.round.show(ctx)
-	if len(f.round.letters) == 0 {
+	if len(f.round.messages) == 0 {
 		if !f.began {
 			f.warnOfUnopened(f.round.failed)
 		}
@@ -240,7 +240,7 @@ func (f *follower) close() {
 	}
 }
 
-// warnOfUnopened says which letters wait for another try, in at most two lines.
+// warnOfUnopened says which messages wait for another try, in at most two lines.
 func (d *display) warnOfUnopened(failed []failure) {
 	var byAnyRead, byLookUp []failure
 	counted := map[string]bool{}
@@ -248,7 +248,7 @@ func (d *display) warnOfUnopened(failed []failure) {
 		switch {
 		case counted[f.ID]:
 		case isDueForLastTry(f.Unopened) && f.Sender != "" && f.Sender.Method() != "cid": // its owner may never want the lookup
-		case f.Sender != "" && f.Sender.Method() != "cid", errors.Is(f.cause, letter.ErrNotLookedUp) && !isTemporary(f.cause):
+		case f.Sender != "" && f.Sender.Method() != "cid", errors.Is(f.cause, opening.ErrNotLookedUp) && !isTemporary(f.cause):
 			byLookUp = append(byLookUp, f)
 		default:
 			byAnyRead = append(byAnyRead, f)
@@ -271,7 +271,7 @@ func (d *display) warnOfWaiting(failed []failure, command string) {
 	d.flags.Notify.Warn("%s for another try by %q: %v", subject, command, reasonOf(first.cause))
 }
 
-// reasonOf returns the error of the lookup if that is why a letter has not opened.
+// reasonOf returns the error of the lookup if that is why a message has not opened.
 func reasonOf(cause error) error {
 	if unknown, ok := errors.AsType[*didcrypt.SenderError](cause); ok {
 		return unknown.Err
@@ -279,14 +279,14 @@ func reasonOf(cause error) error {
 	return cause
 }
 
-// whyGivenUp says why a letter has not opened, and what may open it.
+// whyGivenUp says why a message has not opened, and what may open it.
 func whyGivenUp(u inbox.Unopened, cause error) string {
 	if unknown, ok := errors.AsType[*didcrypt.SenderError](cause); ok {
-		return letter.WhyUnopened(u.Number, unknown.Sender, unknown.Err)
+		return opening.WhyUnopened(u.Number, unknown.Sender, unknown.Err)
 	}
 	return fmt.Sprintf("%v; %s", cause, tryByHand(u.Number, u.Sender))
 }
 
 func tryByHand(number int, sender did.ID) string {
-	return fmt.Sprintf("%q tries it once more", letter.CommandFor(number, sender))
+	return fmt.Sprintf("%q tries it once more", opening.CommandFor(number, sender))
 }

@@ -101,7 +101,7 @@ func TestNoLetterEndsWithoutALastTry(t *testing.T) {
 				r := d.startRound(t.Context())
 				r.senders.wait(t.Context())
 				senders := r.senders.asker(0)
-				for _, u := range r.letters {
+				for _, u := range r.messages {
 					if _, err := senders.party(u.Sender); !r.keeps(u, err) {
 						wallettest.WantError(t, d.inbox.Marks().Remove(u.Entry, inbox.Retry), "")
 					}

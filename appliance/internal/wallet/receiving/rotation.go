@@ -16,10 +16,10 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 )
 
-// Anybody can put the header from_prior into a letter.
+// Anybody can put the header from_prior into a message.
 const (
 	maxFindings = 3   // findings of one topic that are printed in an hour
 	maxClaims   = 100 // headers that wait for lookups, and headers that are remembered as valid
@@ -53,7 +53,7 @@ type claim struct {
 	contact     contacts.Contact // It is set once the claim is known to be an announcement.
 }
 
-// rotations checks the header from_prior of letters (DIDComm Messaging v2.1, "DID Rotation"), and tells the user what it
+// rotations checks the header from_prior of messages (DIDComm Messaging v2.1, "DID Rotation"), and tells the user what it
 // finds. It changes no contact, and never fails a read.
 type rotations struct {
 	flags FetchFlags
@@ -85,14 +85,14 @@ func newRotations(ctx context.Context, flags FetchFlags, f finder) *rotations {
 
 func (r *rotations) close() { r.parties.close() }
 
-// check begins the check of a letter's header, if it has one. It waits for lookups only if many letters need them.
-func (r *rotations) check(book contacts.Book, l letter.Letter, afterChange bool) {
-	if l.FromPrior == "" {
+// check begins the check of a message's header, if it has one. It waits for lookups only if many messages need them.
+func (r *rotations) check(book contacts.Book, msg opening.Message, afterChange bool) {
+	if msg.FromPrior == "" {
 		return
 	}
-	c := claim{digest: sha256.Sum256([]byte(string(l.From) + " " + l.FromPrior)), sender: l.From, number: l.Number, arrived: l.Arrived, afterChange: afterChange}
+	c := claim{digest: sha256.Sum256([]byte(string(msg.From) + " " + msg.FromPrior)), sender: msg.From, number: msg.Number, arrived: msg.Arrived, afterChange: afterChange}
 	var err error
-	if c.Rotation, err = didcrypt.ParseRotation(l.FromPrior); err != nil {
+	if c.Rotation, err = didcrypt.ParseRotation(msg.FromPrior); err != nil {
 		r.add(topic{"", failed}, c, fmt.Sprintf("%s claims to be from somebody's new address, but its header from_prior is not valid: %v", c.message(), err))
 		return
 	}
@@ -175,7 +175,7 @@ func (r *rotations) verify(book contacts.Book, c claim, lookUp bool) (outcome, e
 		return announced, nil
 	}
 	prior, err := r.party(book.Long(c.Prior), lookUp)
-	if errors.Is(err, letter.ErrNotLookedUp) {
+	if errors.Is(err, opening.ErrNotLookedUp) {
 		err = errors.New("they were not looked up")
 	}
 	if err != nil {
@@ -267,7 +267,7 @@ func (r *rotations) checkCommand(c claim) string {
 	return r.flags.command(arguments)
 }
 
-// message names the letter of a claim in a sentence.
+// message names the message of a claim in a sentence.
 func (c claim) message() string {
 	if c.number == 0 {
 		return "a new message"

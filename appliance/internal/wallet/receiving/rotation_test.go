@@ -207,7 +207,7 @@ func TestALetterFromAFormerAddressIsMarkedIfItOpensLater(t *testing.T) {
 	}
 }
 
-func TestAProvedLetterEndsOurOwnHeader(t *testing.T) {
+func TestAProvedMessageEndsOurOwnHeader(t *testing.T) {
 	for _, arguments := range []string{"", "ann", "cat"} {
 		r := newReader(t)
 		ann, cat := r.meet("ann"), r.meet("cat")

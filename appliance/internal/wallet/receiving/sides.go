@@ -13,7 +13,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 )
 
@@ -80,17 +80,17 @@ func (p Partner) String() string { return cmp.Or(p.Name, terminal.Line(string(p.
 
 func (p Partner) has(id did.ID) bool { return id != "" && slices.Contains(p.canonical, id.Canonical()) }
 
-// Wrote reports whether a letter is proved to be from the partner.
-func (p Partner) Wrote(l letter.Letter) bool { return l.Proved && p.has(l.From) }
+// Wrote reports whether a message is proved to be from the partner.
+func (p Partner) Wrote(msg opening.Message) bool { return msg.Proved && p.has(msg.From) }
 
-// IsClaimedBy reports whether a letter names the partner as its sender, without proof.
-func (p Partner) IsClaimedBy(l letter.Letter) bool { return p.has(did.ID(l.Claimed)) }
+// IsClaimedBy reports whether a message names the partner as its sender, without proof.
+func (p Partner) IsClaimedBy(msg opening.Message) bool { return p.has(did.ID(msg.Claimed)) }
 
 // MayBe reports whether an envelope is worth opening, because its header names the partner or no sender.
 func (p Partner) MayBe(named did.ID) bool { return named == "" || p.has(named) }
 
 // mayHaveWritten is like MayBe, and reads the header.
-func (p Partner) mayHaveWritten(o *letter.Opener, e inbox.Entry) bool {
+func (p Partner) mayHaveWritten(o *opening.Opener, e inbox.Entry) bool {
 	named, _ := o.NamedSender(e) // A file that cannot be read gives the same error when it is opened.
 	return p.MayBe(named)
 }
@@ -117,7 +117,7 @@ func (p Partner) earlierParts(a account, book contacts.Book, name string) (notic
 	return notices
 }
 
-// hasPart reports whether an old identity has a letter to or from the partner in a folder. It uses no network.
+// hasPart reports whether an old identity has a message to or from the partner in a folder. It uses no network.
 func (p Partner) hasPart(old wallet.OldIdentity, mail string, book contacts.Book) bool {
 	inbox.Inbox(mail).Prune()
 	if copies, _ := sent.In(mail).List(old.DID(), p.DIDs...); len(copies) > 0 {
@@ -130,15 +130,15 @@ func (p Partner) hasPart(old wallet.OldIdentity, mail string, book contacts.Book
 		if !p.mayHaveWritten(o, e) {
 			return false
 		}
-		l := o.Skim(e)
-		mayBeUnopened := l.Error != "" && p.IsClaimedBy(l)
-		return p.Wrote(l) || mayBeUnopened
+		msg := o.Skim(e)
+		mayBeUnopened := msg.Error != "" && p.IsClaimedBy(msg)
+		return p.Wrote(msg) || mayBeUnopened
 	})
 }
 
 // openCopy returns the owner's copy. One that does not open has its time, its state and an error.
-func openCopy(own sent.Entry, secrets []didcrypt.Secret) letter.Copy {
-	c := letter.Copy{Direction: letter.Sent, To: own.To, Entry: own.Name, Created: own.Written.UTC().Truncate(time.Millisecond), Path: own.Path,
+func openCopy(own sent.Entry, secrets []didcrypt.Secret) opening.Copy {
+	c := opening.Copy{Direction: opening.Sent, To: own.To, Entry: own.Name, Created: own.Written.UTC().Truncate(time.Millisecond), Path: own.Path,
 		State: string(own.State), Reason: own.Reason, Remark: remarkOn(own.State)}
 	if own.Upload != nil {
 		c.Uploaded, c.UploadBytes = own.Upload.Uploaded(), own.Upload.Bytes
@@ -150,12 +150,12 @@ func openCopy(own sent.Entry, secrets []didcrypt.Secret) letter.Copy {
 		c.ID, c.Thread, c.Text, c.Cut = kept.ID, kept.Thread, &kept.Text, kept.Cut
 	}
 	for _, f := range kept.Files {
-		c.Attachments = append(c.Attachments, letter.Attachment{Name: f.Name, MediaType: f.MediaType, Bytes: int64(f.Bytes)})
+		c.Attachments = append(c.Attachments, opening.Attachment{Name: f.Name, MediaType: f.MediaType, Bytes: int64(f.Bytes)})
 	}
 	return c
 }
 
-// remarkOn explains a state. It returns "" for a letter that was delivered.
+// remarkOn explains a state. It returns "" for a message that was delivered.
 func remarkOn(state sent.State) string {
 	switch state {
 	case sent.Sent:

@@ -11,7 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 )
 
 // sorter is the pickup.Store of one fetch. It saves the mail, and decides which of it stays at the relay.
@@ -23,7 +23,7 @@ type sorter struct {
 
 	// These are set if the mailbox is a wallet's, from which only basic messages are removed.
 	unsorted *unsorted
-	opener   letter.Opener
+	opener   opening.Opener
 	senders  *asker
 
 	after     string // the relay's id of the last message that stays

@@ -14,7 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 )
 
 func withPhoto(m *didcrypt.Message) {
@@ -116,7 +116,7 @@ func TestAMessageThatIsDeletedMeanwhileGetsNoSummary(t *testing.T) {
 	must(t, err)
 	mail.Caches().KeepSummary(seen[0], []byte("early"))
 	r.wantSummaries(1)
-	_, err = (&letter.Opener{Inbox: mail}).Delete(t.Context(), seen)
+	_, err = (&opening.Opener{Inbox: mail}).Delete(t.Context(), seen)
 	must(t, err)
 	r.wantSummaries(0)
 	mail.Caches().KeepSummary(seen[0], []byte("late"))

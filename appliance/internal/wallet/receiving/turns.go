@@ -9,19 +9,19 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 )
 
-// Turn is one letter of a conversation, from either side.
+// Turn is one message of a conversation, from either side.
 type Turn struct {
-	inbox.Entry                    // For a copy, ID is its name and Arrived is the time of writing.
-	Letter      letter.Letter      // It is zero for a copy, and for a received letter that is not opened.
-	Own         func() letter.Copy // It opens the copy, once. It is nil for a received letter.
+	inbox.Entry                     // For a copy, ID is its name and Arrived is the time of writing.
+	Message     opening.Message     // It is zero for a copy, and for a received message that is not opened.
+	Own         func() opening.Copy // It opens the copy, once. It is nil for a received message.
 }
 
-// Turns returns the received letters with the owner's copies between them, newest first. The received letters must come
-// newest first, and the copies oldest first. It looks one letter ahead on each side.
+// Turns returns the received messages with the owner's copies between them, newest first. The received messages must come
+// newest first, and the copies oldest first. It looks one message ahead on each side.
 func (m *Mailbox) Turns(received iter.Seq[Turn], copies []sent.Entry) iter.Seq[Turn] {
 	return turns(received, copies, wallet.SecretsOf(m.c.owner), true)
 }
@@ -31,7 +31,7 @@ func turns(received iter.Seq[Turn], copies []sent.Entry, secrets []didcrypt.Secr
 	return func(yield func(Turn) bool) {
 		own := make([]*Turn, len(copies))
 		for i, e := range copies {
-			own[i] = &Turn{ID: e.Name, Arrived: e.Written, Own: sync.OnceValue(func() letter.Copy { return openCopy(e, secrets) })}
+			own[i] = &Turn{ID: e.Name, Arrived: e.Written, Own: sync.OnceValue(func() opening.Copy { return openCopy(e, secrets) })}
 		}
 		if newestFirst {
 			slices.Reverse(own)
@@ -53,14 +53,14 @@ func turns(received iter.Seq[Turn], copies []sent.Entry, secrets []didcrypt.Secr
 	}
 }
 
-// precedes reports whether a copy comes before a received letter. A letter follows the one that it answers, because the
-// clock of the relay may differ from the clock of this computer. A received letter has the time of its arrival, because
-// its sender can write any date. If that letter is not opened, only the times count, and the copy stays closed too.
+// precedes reports whether a copy comes before a received message. A message follows the one that it answers, because the
+// clock of the relay may differ from the clock of this computer. A received message has the time of its arrival, because
+// its sender can write any date. If that message is not opened, only the times count, and the copy stays closed too.
 func (t *Turn) precedes(received Turn) bool {
-	switch l := received.Letter; {
-	case l.Thread != "" && l.Thread == t.Own().ID:
+	switch msg := received.Message; {
+	case msg.Thread != "" && msg.Thread == t.Own().ID:
 		return true
-	case l.ID != "" && l.ID == t.Own().Thread:
+	case msg.ID != "" && msg.ID == t.Own().Thread:
 		return false
 	}
 	return !t.Arrived.After(received.Arrived.Add(time.Millisecond)) // A relay counts milliseconds.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
@@ -21,23 +21,23 @@ const (
 	takeTimeout = 10 * time.Second
 )
 
-// visit is one fetch from a mailbox. It saves parts, and leaves them at the relay until their letter has come, so that the
-// computer which gets the letter can get all of them. It needs further passes over the mailbox only for parts.
+// visit is one fetch from a mailbox. It saves parts, and leaves them at the relay until their message has come, so that the
+// computer which gets the message can get all of them. It needs further passes over the mailbox only for parts.
 type visit struct {
 	collector
 	relay   *client.Client
 	sorter  *sorter
 	left    inbox.Left
-	offline *letter.Opener // nil before its first use
+	offline *opening.Opener // nil before its first use
 
 	places     map[string]int      // the index in left.Parts of each of the relay's ids
 	seen       map[string]bool     // the relay's ids of the parts in the last pass
 	atRelay    map[string]bool     // the ids of the parts before the present message of a pass
-	held       map[string]bool     // the ids of the parts whose letter the last pass has left at the relay
+	held       map[string]bool     // the ids of the parts whose message the last pass has left at the relay
 	room       int64               // one sender's share in bytes, or 0 if the relay cannot skip, and no part may stay
 	isMistaken bool                // the last pass has skipped a message that is not the saved one
 	isFull     bool                // the disk has no room for further parts
-	lacking    map[string]claimant // for the parts that the inbox lacks, the letter that links to each
+	lacking    map[string]claimant // for the parts that the inbox lacks, the message that links to each
 	awaitsRoom bool                // a stranger's message or its parts stay at the relay
 	wanted     map[string]bool     // the ids of the parts that the next pass downloads again
 }
@@ -69,7 +69,7 @@ func (v *visit) run(ctx context.Context, mailbox string, from cursor, wait time.
 	if !slices.Equal(saved.Parts, v.left.Parts) && v.withInboxFolder(func() error { return v.inbox.Mailboxes().KeepLeft(mailbox, v.left) }) != nil {
 		next.unsaved = &v.left // another command repeats the downloads
 	}
-	// While parts keep coming, the round trip would leave the line idle, and their letter makes it needless.
+	// While parts keep coming, the round trip would leave the line idle, and their message makes it needless.
 	isFollowingUpload := wait > 0 && v.sorter.store.HasNewParts()
 	if next.isUnmarked && err == nil && !isFollowingUpload {
 		v.markRead(ctx)
@@ -97,7 +97,7 @@ func (v *visit) markRead(ctx context.Context) {
 	v.relay.WithSaved(saved, func(int64) {}).MarkRead(ctx, v.owner, after) // after a failure, the owner may be warned without need
 }
 
-// fetchMail makes a pass, and lets the letters claim. It repeats a pass that has failed because of parts.
+// fetchMail makes a pass, and lets the messages claim. It repeats a pass that has failed because of parts.
 func (v *visit) fetchMail(ctx context.Context, after string, wait time.Duration) (err error) {
 	for range maxPasses {
 		err = v.pass(ctx, after, wait)
@@ -154,7 +154,7 @@ func (v *visit) isSkipped(m client.Message) bool {
 	return true
 }
 
-// takesPart reports whether a part is to be saved. Until a letter wants it, it may be a stranger's.
+// takesPart reports whether a part is to be saved. Until a message wants it, it may be a stranger's.
 func (v *visit) takesPart(id string, bytes int) bool {
 	return v.wanted[id] || (!v.isFull && len(v.left.Parts) < maxLeft && v.sorter.store.Fits(bytes))
 }
@@ -178,8 +178,8 @@ func (v *visit) list(p inbox.LeftPart) bool {
 	return true
 }
 
-// holds reports whether a letter links to a part that the relay has, and the inbox lacks. It then stays there with all its
-// parts, so that another computer can get the whole file. A deleted letter does not, because no fetch would get its parts.
+// holds reports whether a message links to a part that the relay has, and the inbox lacks. It then stays there with all its
+// parts, so that another computer can get the whole file. A deleted message does not, because no fetch would get its parts.
 func (v *visit) holds(e inbox.Entry, envelope string) bool {
 	if len(v.atRelay) == 0 {
 		return false
@@ -208,7 +208,7 @@ func (v *visit) isUnseen(p inbox.LeftPart) bool { return !v.seen[p.RelayID] }
 
 func (v *visit) isLoose(p inbox.LeftPart) bool { return v.inbox.Loose().Has(p.ID) }
 
-// review lets the letters claim, and keeps the loose parts within their bound. It reports whether it has removed any.
+// review lets the messages claim, and keeps the loose parts within their bound. It reports whether it has removed any.
 func (v *visit) review(ctx context.Context, isFull bool) (hasFreed bool) {
 	if len(v.left.Parts) == 0 && !isFull {
 		return false

@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
 
@@ -257,11 +257,11 @@ func TestAPartThatAnotherCommandHasTakenIsNotDropped(t *testing.T) {
 }
 
 // screenFunc is a Screen that only shows received letters.
-type screenFunc func(letter.Letter)
+type screenFunc func(opening.Message)
 
-func (f screenFunc) Show(l letter.Letter) error { f(l); return nil }
-func (screenFunc) ShowOwn(letter.Copy) error    { return nil }
-func (screenFunc) Finish()                      {}
+func (f screenFunc) Show(l opening.Message) error { f(l); return nil }
+func (screenFunc) ShowOwn(opening.Copy) error     { return nil }
+func (screenFunc) Finish()                        {}
 
 func TestFollowDownloadsEachPartOnceAndEmptiesTheRelay(t *testing.T) {
 	atEachRelay(t, 100, func(t *testing.T, r *reader, relay *flakyRelay) {
@@ -273,7 +273,7 @@ func TestFollowDownloadsEachPartOnceAndEmptiesTheRelay(t *testing.T) {
 		defer stop()
 		var shown []string
 		wallettest.Printed(t, func() error {
-			return r.command(t, "--follow").Show(ctx, screenFunc(func(l letter.Letter) {
+			return r.command(t, "--follow").Show(ctx, screenFunc(func(l opening.Message) {
 				shown = append(shown, *l.Text)
 				switch *l.Text {
 				case "first":

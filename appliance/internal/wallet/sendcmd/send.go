@@ -128,7 +128,7 @@ func (r Reply) Validate() error { return r.validate(r.Text) }
 // Run is Send.Run for the proved sender of the message, in its thread.
 func (r Reply) Run(ctx context.Context) error {
 	r.Notify = notice.Print
-	l, err := r.ProvedLetter(r.Number)
+	l, err := r.ProvedMessage(r.Number)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 )
@@ -129,7 +129,7 @@ func (c correspondence) search(ctx context.Context, folder string, first inbox.P
 
 // provedSender returns the canonical DID of the proved sender of a message, or "". It skips a message that names a sender
 // who is not wanted. mayOpenLater means that the file cannot be read now, or that the keys of a wanted sender are missing.
-func provedSender(opener *letter.Opener, e inbox.Entry, wanted map[did.ID][]did.ID) (sender did.ID, mayOpenLater bool) {
+func provedSender(opener *opening.Opener, e inbox.Entry, wanted map[did.ID][]did.ID) (sender did.ID, mayOpenLater bool) {
 	if named, err := opener.NamedSender(e); err != nil || named != "" && wanted[named.Canonical()] == nil {
 		return "", err != nil
 	}

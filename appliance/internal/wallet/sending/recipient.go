@@ -12,7 +12,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 	"github.com/holdmail/holdmail/appliance/policy"
 )
@@ -92,7 +92,7 @@ func recipientAdvice(name string, list contacts.List) string {
 
 // SenderOf returns the recipient of a reply: the contact that has written a letter, or an unnamed one for a stranger. It
 // refuses a sender that is not proved, and a contact's former DID, whose key may have been stolen.
-func (w Writer) SenderOf(l letter.Letter) (contacts.Contact, error) {
+func (w Writer) SenderOf(l opening.Message) (contacts.Contact, error) {
 	if !l.Proved {
 		return contacts.Contact{}, errors.New("the sender is not proved, so somebody else may have written the message")
 	}
@@ -114,7 +114,7 @@ func (w Writer) SenderOf(l letter.Letter) (contacts.Contact, error) {
 const maxThreadBytes = 1024
 
 // BeginReply records that the sender of a letter has written, and returns the thread of the reply, or "".
-func (w Writer) BeginReply(l letter.Letter, sender contacts.Contact) (thread string) {
+func (w Writer) BeginReply(l opening.Message, sender contacts.Contact) (thread string) {
 	w.noteHeard(sender)
 	if w.Anonymous { // the reader could tell from the thread who has answered
 		return ""

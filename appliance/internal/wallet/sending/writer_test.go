@@ -208,7 +208,7 @@ func (u user) send(t *testing.T, to, text string) (said string) {
 // reply answers a message as the command reply does.
 func (u user) reply(t *testing.T, number int) error {
 	w := Writer(u)
-	l, errLetter := w.ProvedLetter(wallet.Number(number))
+	l, errLetter := w.ProvedMessage(wallet.Number(number))
 	to, errSender := w.SenderOf(l)
 	if err := cmp.Or(errLetter, errSender); err != nil {
 		t.Fatal(err)

@@ -68,7 +68,7 @@ func (a contactAdd) address() (did.ID, error) {
 	if !ok {
 		return cli.ParseDID(a.DID)
 	}
-	l, err := wallet.CorrespondentFlags{MailFlags: a.MailFlags, ContactsFlag: a.ContactsFlag, Notify: notice.Print}.ProvedLetter(wallet.Number(number))
+	l, err := wallet.CorrespondentFlags{MailFlags: a.MailFlags, ContactsFlag: a.ContactsFlag, Notify: notice.Print}.ProvedMessage(wallet.Number(number))
 	return l.From, err
 }
 
@@ -95,7 +95,7 @@ func (a contactAdd) report(before contacts.Book, c contacts.Contact) {
 	}
 }
 
-// waitingFor says how many letters wait for a former address, and how to stop them. Identities share the contacts, so
+// waitingFor says how many messages wait for a former address, and how to stop them. Identities share the contacts, so
 // it also looks into the usual outbox if the flags name another.
 func (a contactAdd) waitingFor(former did.ID) string {
 	var ids, commands []string

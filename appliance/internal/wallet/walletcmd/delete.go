@@ -14,8 +14,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 )
 
@@ -107,7 +107,7 @@ func (d Delete) Run(ctx context.Context) error {
 }
 
 // choose returns the entries with the numbers, or else those that may go because they have arrived before end.
-func (d Delete) choose(ctx context.Context, opener *letter.Opener, end time.Time) ([]inbox.Entry, error) {
+func (d Delete) choose(ctx context.Context, opener *opening.Opener, end time.Time) ([]inbox.Entry, error) {
 	if numbers, _ := d.numbers(); len(numbers) > 0 { // Validate has checked them
 		return d.Numbered(opener.Inbox, numbers...)
 	}

@@ -11,13 +11,13 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/receiving"
 )
 
 // chooseConversation returns the entries and the names of the copies in a conversation. At a terminal, it asks about exactly these.
-func (d Delete) chooseConversation(ctx context.Context, owner did.ID, opener *letter.Opener) (entries []inbox.Entry, copies []string, err error) {
+func (d Delete) chooseConversation(ctx context.Context, owner did.ID, opener *opening.Opener) (entries []inbox.Entry, copies []string, err error) {
 	flags := wallet.CorrespondentFlags{MailFlags: d.MailFlags, ContactsFlag: d.ContactsFlag, Notify: notice.Print}
 	c, err := receiving.ContentsOf(ctx, flags, owner, opener, d.name())
 	if err != nil {

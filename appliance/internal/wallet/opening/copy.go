@@ -1,4 +1,4 @@
-package letter
+package opening
 
 import (
 	"bufio"
@@ -11,7 +11,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
 )
 
-// Copy is a letter that the reader has written. It has no number.
+// Copy is a message that the reader has written. It has no number.
 type Copy struct {
 	Direction Direction `json:"direction"`
 	To        did.ID    `json:"to"`
@@ -23,21 +23,21 @@ type Copy struct {
 
 	State  string `json:"state"`
 	Reason string `json:"reason,omitempty"` // The reason may quote a relay.
-	Remark string `json:"-"`                // The remark explains the state of a letter that was not delivered.
-	// While the outbox has the letter in parts, a relay has Uploaded of its UploadBytes.
+	Remark string `json:"-"`                // The remark explains the state of a message that was not delivered.
+	// While the outbox has the message in parts, a relay has Uploaded of its UploadBytes.
 	Uploaded, UploadBytes int64 `json:"-"`
 
 	ID          string       `json:"id,omitempty"`
 	Thread      string       `json:"thread,omitempty"`
 	Text        *string      `json:"text,omitempty"`
-	Cut         bool         `json:"cut,omitempty"` // The letter had a longer text.
+	Cut         bool         `json:"cut,omitempty"` // The message had a longer text.
 	Attachments []Attachment `json:"attachments,omitempty"`
 }
 
 // WriteJSON writes the copy as one line of JSON in ASCII.
 func (c Copy) WriteJSON(w io.Writer) error { return writeJSON(w, c) }
 
-// Print is like Letter.Print.
+// Print is like Message.Print.
 func (c Copy) Print(w io.Writer, zone *time.Location, columns int) error {
 	out := bufio.NewWriter(w)
 	fmt.Fprintf(out, "Your message\nTo: %s\nDate: %s\n", cmp.Or(c.Name, string(c.To)), c.Created.In(zone).Format(timeLayout))

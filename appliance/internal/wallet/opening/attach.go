@@ -1,4 +1,4 @@
-package letter
+package opening
 
 import (
 	"bytes"
@@ -33,31 +33,31 @@ type content interface {
 
 // attach lists the attachments, and either saves them or looks for their files. It keeps the mark inbox.Unsaved up to date,
 // and returns the first error of the disk.
-func (o *Opener) attach(l *Letter, e inbox.Entry, attachments []didcrypt.Attachment, parts map[int]*Parts, saves bool) error {
+func (o *Opener) attach(msg *Message, e inbox.Entry, attachments []didcrypt.Attachment, parts map[int]*Parts, saves bool) error {
 	wasUnsaved := len(attachments) > 0 && !o.InMemory && o.Inbox.Marks().Has(e, inbox.Unsaved)
 	saves = saves || wasUnsaved
 	isPostponed := false // the next read saves the further files of a contact
 	if !o.AllFiles && !o.InMemory && len(attachments) > maxFiles {
-		savesAll := saves && l.Contact != ""
-		isPostponed = savesAll && !wasUnsaved && o.lacksFurtherFile(l, e, attachments, parts)
+		savesAll := saves && msg.Contact != ""
+		isPostponed = savesAll && !wasUnsaved && o.lacksFurtherFile(msg, e, attachments, parts)
 		if isPostponed || !savesAll {
-			attachments, l.Omitted = attachments[:maxFiles], len(attachments)-maxFiles
+			attachments, msg.Omitted = attachments[:maxFiles], len(attachments)-maxFiles
 		}
 	}
-	omitted := l.Omitted
-	err := o.saveEach(l, e, attachments, parts, saves, wasUnsaved)
+	omitted := msg.Omitted
+	err := o.saveEach(msg, e, attachments, parts, saves, wasUnsaved)
 	switch {
 	case err != nil || isPostponed:
-		return o.markUnsaved(l, e, err)
-	case wasUnsaved && l.Omitted == omitted:
+		return o.markUnsaved(msg, e, err)
+	case wasUnsaved && msg.Omitted == omitted:
 		o.Inbox.Marks().Remove(e, inbox.Unsaved) // after a failure, the next read tries again
 	}
 	return nil
 }
 
 // markUnsaved gives an entry the mark inbox.Unsaved. It returns cause, which may be nil, or ErrUnmarked.
-func (o *Opener) markUnsaved(l *Letter, e inbox.Entry, cause error) error {
-	if l.Contact == "" && len(o.Inbox.Marks().UnsavedIDs()) >= maxUnsaved {
+func (o *Opener) markUnsaved(msg *Message, e inbox.Entry, cause error) error {
+	if msg.Contact == "" && len(o.Inbox.Marks().UnsavedIDs()) >= maxUnsaved {
 		return cause
 	}
 	if err := o.Inbox.Marks().Set(e, inbox.Unsaved); err != nil {
@@ -67,9 +67,9 @@ func (o *Opener) markUnsaved(l *Letter, e inbox.Entry, cause error) error {
 }
 
 // lacksFurtherFile reports whether a whole file after the first maxFiles is not saved.
-func (o *Opener) lacksFurtherFile(l *Letter, e inbox.Entry, attachments []didcrypt.Attachment, parts map[int]*Parts) bool {
+func (o *Opener) lacksFurtherFile(msg *Message, e inbox.Entry, attachments []didcrypt.Attachment, parts map[int]*Parts) bool {
 	for i := maxFiles; i < len(attachments); i++ {
-		if _, c := o.describe(l, e, i, attachments[i], parts[i]); c != nil && c.Find(o.folderOf(e)) == "" {
+		if _, c := o.describe(msg, e, i, attachments[i], parts[i]); c != nil && c.Find(o.folderOf(e)) == "" {
 			return true
 		}
 	}
@@ -79,11 +79,11 @@ func (o *Opener) lacksFurtherFile(l *Letter, e inbox.Entry, attachments []didcry
 func (o *Opener) folderOf(e inbox.Entry) string { return cmp.Or(o.Folder, o.Inbox.Files().Of(e)) }
 
 // saveEach is attach for attachments within maxFiles.
-func (o *Opener) saveEach(l *Letter, e inbox.Entry, attachments []didcrypt.Attachment, parts map[int]*Parts, saves, isRetry bool) (first error) {
-	isCounted := !o.AllFiles && !o.InMemory && l.Contact == ""
+func (o *Opener) saveEach(msg *Message, e inbox.Entry, attachments []didcrypt.Attachment, parts map[int]*Parts, saves, isRetry bool) (first error) {
+	isCounted := !o.AllFiles && !o.InMemory && msg.Contact == ""
 	folder := o.folderOf(e)
 	for i, a := range attachments {
-		listed, c := o.describe(l, e, i, a, parts[i])
+		listed, c := o.describe(msg, e, i, a, parts[i])
 		var errRoom error
 		if c != nil && !o.InMemory && !o.AllFiles && (isCounted || isRetry) {
 			errRoom = checkRoom(folder, listed.Bytes, isCounted)
@@ -100,7 +100,7 @@ func (o *Opener) saveEach(l *Letter, e inbox.Entry, attachments []didcrypt.Attac
 		case errRoom != nil:
 			listed.Error, first = errRoom.Error(), cmp.Or(first, errRoom)
 		case isCounted && !o.countFile():
-			l.Omitted++
+			msg.Omitted++
 			continue
 		default:
 			path, err := c.Save(folder)
@@ -116,7 +116,7 @@ func (o *Opener) saveEach(l *Letter, e inbox.Entry, attachments []didcrypt.Attac
 		if p, isPacked := c.(*packed); isPacked && listed.Path != "" {
 			p.explain(&listed, folder)
 		}
-		l.Attachments = append(l.Attachments, listed)
+		msg.Attachments = append(msg.Attachments, listed)
 	}
 	return first
 }
@@ -133,9 +133,9 @@ func checkRoom(folder string, bytes int64, isOfStranger bool) error {
 }
 
 // describe lists an attachment, and returns its content if that can be saved. parts is nil unless it has come in parts.
-func (o *Opener) describe(l *Letter, e inbox.Entry, index int, a didcrypt.Attachment, parts *Parts) (Attachment, content) {
+func (o *Opener) describe(msg *Message, e inbox.Entry, index int, a didcrypt.Attachment, parts *Parts) (Attachment, content) {
 	listed := Attachment{Name: a.Filename, MediaType: a.MediaType, Bytes: int64(len(a.Content)), Links: a.Links}
-	head := inbox.Attachment{Inbox: o.Inbox, Letter: e, Index: index, Name: a.Filename, Modified: a.Modified}
+	head := inbox.Attachment{Inbox: o.Inbox, Entry: e, Index: index, Name: a.Filename, Modified: a.Modified}
 	var file content
 	var stream io.WriterTo
 	switch {
@@ -154,7 +154,7 @@ func (o *Opener) describe(l *Letter, e inbox.Entry, index int, a didcrypt.Attach
 	if file == nil || a.Format != didcrypt.FolderFormat {
 		return listed, file
 	}
-	return listed, &packed{zip: file, folder: inbox.Folder{Attachment: head, ZIP: stream}, ofContact: l.Contact != "", isAskedFor: o.AllFiles}
+	return listed, &packed{zip: file, folder: inbox.Folder{Attachment: head, ZIP: stream}, ofContact: msg.Contact != "", isAskedFor: o.AllFiles}
 }
 
 // countFile counts a stranger's file that is to be written, and reports whether it is within maxOfStrangers.

@@ -1,4 +1,4 @@
-package letter
+package opening
 
 import (
 	"context"
@@ -107,7 +107,7 @@ func linksIn(attachments []didcrypt.Attachment) (files [][]didcrypt.PartLink) {
 	return files
 }
 
-// linksOf is linksIn for an entry. The parts of a letter that does not open expire as loose parts.
+// linksOf is linksIn for an entry. The parts of a message that does not open expire as loose parts.
 func (o *Opener) linksOf(e inbox.Entry) [][]didcrypt.PartLink {
 	return linksIn(o.skim(e).opened.Message.Attachments)
 }
@@ -125,7 +125,7 @@ func (o *Opener) PartsIn(e inbox.Entry, envelope []byte) []string {
 	return inbox.PartIDs(linksIn(opened.Message.Attachments))
 }
 
-// claim has a letter claim its parts. It returns the parts of the attachments that have some, by their index.
+// claim has a message claim its parts. It returns the parts of the attachments that have some, by their index.
 func (o *Opener) claim(e inbox.Entry, r reading) (map[int]*Parts, error) {
 	files := linksIn(r.opened.Message.Attachments)
 	if files == nil {
@@ -133,7 +133,7 @@ func (o *Opener) claim(e inbox.Entry, r reading) (map[int]*Parts, error) {
 	}
 	claims := o.Inbox.Claims()
 	if o.Lacks != nil {
-		claims.Lacks = func(letter inbox.Entry, part string) { o.Lacks(letter, r.Contact != "", part) }
+		claims.Lacks = func(message inbox.Entry, part string) { o.Lacks(message, r.Contact != "", part) }
 	}
 	places, err := claims.Claim(e, files)
 	parts := map[int]*Parts{}
@@ -145,7 +145,7 @@ func (o *Opener) claim(e inbox.Entry, r reading) (map[int]*Parts, error) {
 	return parts, err
 }
 
-// Claim only has a letter claim its parts. isLinkless means that it has opened, and links to none. The error is one of the disk.
+// Claim only has a message claim its parts. isLinkless means that it has opened, and links to none. The error is one of the disk.
 func (o *Opener) Claim(e inbox.Entry) (isLinkless bool, err error) {
 	r := o.skim(e)
 	if _, onDisk := errors.AsType[*fs.PathError](r.Cause); onDisk && !errors.Is(r.Cause, fs.ErrNotExist) {

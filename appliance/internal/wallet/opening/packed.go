@@ -1,4 +1,4 @@
-package letter
+package opening
 
 import (
 	"cmp"
@@ -49,7 +49,7 @@ func (p *packed) explain(a *Attachment, parent string) {
 	case !p.ofContact:
 		a.NotUnpacked = "the sender is not a proved contact"
 	default:
-		remedy := fmt.Sprintf(`"holdmail read %d" unpacks it`, p.folder.Letter.Number)
+		remedy := fmt.Sprintf(`"holdmail read %d" unpacks it`, p.folder.Entry.Number)
 		a.NotUnpacked = cmp.Or(p.refusal, string(p.folder.LastRefusal(parent)), remedy)
 	}
 }

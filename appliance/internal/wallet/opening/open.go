@@ -1,4 +1,4 @@
-package letter
+package opening
 
 import (
 	"bufio"
@@ -41,23 +41,23 @@ type Opener struct {
 	// OfArchive means that the mail is fetched from an archive, which may lack parts that the mailbox has.
 	OfArchive bool
 	// Lacks is like inbox.Claims.Lacks.
-	Lacks func(letter inbox.Entry, isOfContact bool, part string)
+	Lacks func(message inbox.Entry, isOfContact bool, part string)
 
 	ofStrangers int // files in the hour from countedFrom
 	countedFrom time.Time
 	parties     map[did.ID]did.Party // of the last senders
 }
 
-// Open returns the letter in an entry, claims its parts, and saves its attachments. An envelope that does not open is a letter with Error.
-// The letter is valid with an error too, which says that something could not be saved.
-func (o *Opener) Open(e inbox.Entry) (Letter, error) { return o.save(e, o.read(e)) }
+// Open returns the message in an entry, claims its parts, and saves its attachments. An envelope that does not open is a message with Error.
+// The message is valid with an error too, which says that something could not be saved.
+func (o *Opener) Open(e inbox.Entry) (Message, error) { return o.save(e, o.read(e)) }
 
 // Peek is like Open, but saves nothing, and lists no attachments.
-func (o *Opener) Peek(e inbox.Entry) Letter { return o.read(e).Letter }
+func (o *Opener) Peek(e inbox.Entry) Message { return o.read(e).Message }
 
-// reading is a letter without its attachments, and what it was made from. With an Error, it has only the letter.
+// reading is a message without its attachments, and what it was made from. With an Error, it has only the message.
 type reading struct {
-	Letter
+	Message
 	opened    didcrypt.Opened
 	lookedUp  []did.Party // the senders for which it has needed Lookup
 	isSummary bool        // the attachments of opened lack their contents
@@ -67,19 +67,19 @@ type reading struct {
 func (o *Opener) read(e inbox.Entry) reading {
 	envelope, err := readFile(e.Path, o.MaxBytes)
 	if err != nil {
-		return reading{Letter: unopened(e, err)}
+		return reading{Message: unopened(e, err)}
 	}
 	opened, lookedUp, err := o.decrypt(e, envelope)
 	if err != nil {
-		return reading{Letter: unopened(e, err)}
+		return reading{Message: unopened(e, err)}
 	}
-	return reading{Letter: o.letterOf(e, opened), opened: opened, lookedUp: lookedUp}
+	return reading{Message: o.messageOf(e, opened), opened: opened, lookedUp: lookedUp}
 }
 
-// save saves the attachments of a letter and the keys of its senders, and returns the letter with its attachments.
-func (o *Opener) save(e inbox.Entry, r reading) (Letter, error) {
+// save saves the attachments of a message and the keys of its senders, and returns the message with its attachments.
+func (o *Opener) save(e inbox.Entry, r reading) (Message, error) {
 	if r.Error != "" {
-		return r.Letter, nil
+		return r.Message, nil
 	}
 	if o.InMemory && !r.Proved {
 		r.Name = r.opened.Message.Name()
@@ -88,31 +88,31 @@ func (o *Opener) save(e inbox.Entry, r reading) (Letter, error) {
 	// The keys of a sender are looked up only until the message has opened.
 	saves := !o.OnlyFirst || e.IsNew() || len(r.lookedUp) > 0 || o.Inbox.Marks().Has(e, inbox.Retry)
 	errKeys := o.keepSenders(e, r.lookedUp)
-	errFiles := o.attach(&r.Letter, e, r.opened.Message.Attachments, parts, saves)
-	return r.Letter, cmp.Or(errFiles, errParts, errKeys)
+	errFiles := o.attach(&r.Message, e, r.opened.Message.Attachments, parts, saves)
+	return r.Message, cmp.Or(errFiles, errParts, errKeys)
 }
 
 // outside returns what is known of an entry without opening it.
-func outside(e inbox.Entry) Letter {
-	return Letter{Number: e.Number, New: e.IsNew(), Arrived: e.Arrived.UTC().Truncate(time.Millisecond), Envelope: e.SeenAt}
+func outside(e inbox.Entry) Message {
+	return Message{Number: e.Number, New: e.IsNew(), Arrived: e.Arrived.UTC().Truncate(time.Millisecond), Envelope: e.SeenAt}
 }
 
-// unopened returns the letter of an entry that does not open.
-func unopened(e inbox.Entry, err error) Letter {
-	l := outside(e)
-	l.Error, l.Cause = err.Error(), err
+// unopened returns the message of an entry that does not open.
+func unopened(e inbox.Entry, err error) Message {
+	msg := outside(e)
+	msg.Error, msg.Cause = err.Error(), err
 	if unknown, ok := errors.AsType[*didcrypt.SenderError](err); ok {
-		l.Claimed = string(unknown.Sender)
-		l.Error = "it needs the key of its sender: " + WhyUnopened(e.Number, unknown.Sender, unknown.Err)
+		msg.Claimed = string(unknown.Sender)
+		msg.Error = "it needs the key of its sender: " + WhyUnopened(e.Number, unknown.Sender, unknown.Err)
 	}
-	return l
+	return msg
 }
 
-func (o *Opener) letterOf(e inbox.Entry, opened didcrypt.Opened) Letter {
-	l := outside(e)
-	o.setSender(&l, opened)
-	l.setContent(opened.Message)
-	return l
+func (o *Opener) messageOf(e inbox.Entry, opened didcrypt.Opened) Message {
+	msg := outside(e)
+	o.setSender(&msg, opened)
+	msg.setContent(opened.Message)
+	return msg
 }
 
 // IsBasic reports whether the envelope of an entry has a basic message. The error says why it does not open. IsBasic saves
@@ -126,14 +126,14 @@ func (o *Opener) IsBasic(e inbox.Entry, envelope []byte) (bool, error) {
 	return opened.Message.Type == didcrypt.BasicType, nil
 }
 
-// SenderOf returns a letter with only the sender of an envelope that is not saved, or with the reason why it does not open.
-func (o *Opener) SenderOf(e inbox.Entry, envelope []byte) (l Letter) {
+// SenderOf returns a message with only the sender of an envelope that is not saved, or with the reason why it does not open.
+func (o *Opener) SenderOf(e inbox.Entry, envelope []byte) (msg Message) {
 	opened, _, err := o.decrypt(e, envelope)
 	if err != nil {
 		return unopened(e, err)
 	}
-	o.setSender(&l, opened)
-	return l
+	o.setSender(&msg, opened)
+	return msg
 }
 
 // decrypt opens the envelope of an entry. It also returns the senders for which it has needed Lookup.
@@ -216,27 +216,27 @@ func readFileInto(buffer []byte, path string, maxBytes int64) ([]byte, error) {
 }
 
 // setSender gives a name only to a sender that is proved.
-func (o *Opener) setSender(l *Letter, opened didcrypt.Opened) {
+func (o *Opener) setSender(msg *Message, opened didcrypt.Opened) {
 	switch opened.Proof {
 	case didcrypt.Proved:
 		c, _ := o.Contacts.Of(opened.Sender)
-		l.Proved, l.From, l.Contact = true, opened.Sender, c.Name
+		msg.Proved, msg.From, msg.Contact = true, opened.Sender, c.Name
 	case didcrypt.Weak:
-		l.Weak, l.Claimed = true, string(opened.Sender)
+		msg.Weak, msg.Claimed = true, string(opened.Sender)
 	default:
-		l.Claimed = opened.Message.From
+		msg.Claimed = opened.Message.From
 	}
 }
 
-func (l *Letter) setContent(m didcrypt.Message) {
-	l.ID, l.Type, l.Thread, l.FromPrior = m.ID, m.Type, m.Thread, m.FromPrior
+func (msg *Message) setContent(m didcrypt.Message) {
+	msg.ID, msg.Type, msg.Thread, msg.FromPrior = m.ID, m.Type, m.Thread, m.FromPrior
 	created := m.Created.UTC()
 	if created.Year() >= 1970 && created.Year() < 9999 { // JSON has no form for others
-		l.Created = created
+		msg.Created = created
 	}
 	if text, ok := m.Text(); ok {
-		l.Text = &text
+		msg.Text = &text
 	} else if json.Valid(m.Body) {
-		l.Body = m.Body
+		msg.Body = m.Body
 	}
 }

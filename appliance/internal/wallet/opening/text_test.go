@@ -1,17 +1,17 @@
-package letter_test
+package opening_test
 
 import (
 	"strings"
 	"testing"
 
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 )
 
 const wales = "\U0001f3f4\U000e0067\U000e0062\U000e0077\U000e006c\U000e0073\U000e007f"
 
 func wantText(t *testing.T, text string, columns int, want string) {
 	t.Helper()
-	_, got, _ := strings.Cut(printed(t, letter.Letter{Text: &text}, columns), " UTC\n")
+	_, got, _ := strings.Cut(printed(t, opening.Message{Text: &text}, columns), " UTC\n")
 	if want = "  | " + strings.ReplaceAll(want, "\n", "\n  | ") + "\n\n"; got != want {
 		t.Errorf("%+q is printed as %+q, want %+q", text, got, want)
 	}
@@ -69,11 +69,11 @@ func TestABrowserGetsLineEndsAndTheMarksOfRightToLeftLines(t *testing.T) {
 		"\u200f\u061c١٢ é":                              "١٢ é",
 		"קוד \u202eexe":                                 `קוד \u202eexe`,
 	} {
-		if got := letter.ForBrowser(text); got != want {
+		if got := opening.ForBrowser(text); got != want {
 			t.Errorf("ForBrowser(%+q) = %+q, want %+q", text, got, want)
 		}
 	}
-	if got, want := letter.Escaped("דן\u200f\u2028"), `דן\u2028`; got != want {
+	if got, want := opening.Escaped("דן\u200f\u2028"), `דן\u2028`; got != want {
 		t.Errorf("a name is %+q, want %+q", got, want)
 	}
 }

@@ -1,4 +1,4 @@
-package letter
+package opening
 
 import (
 	"fmt"
@@ -12,8 +12,8 @@ import (
 
 func TestStrangersCannotFillTheDiskWithSmallFiles(t *testing.T) {
 	o := Opener{Folder: t.TempDir(), ofStrangers: 1000 - 5, countedFrom: time.Now()}
-	stranger, contact := Letter{}, Letter{Contact: "ann"}
-	want := func(what string, l Letter, from, to int, saves bool, listed, inFolder int) {
+	stranger, contact := Message{}, Message{Contact: "ann"}
+	want := func(what string, l Message, from, to int, saves bool, listed, inFolder int) {
 		t.Helper()
 		var files []didcrypt.Attachment
 		for n := from; n < to; n++ {

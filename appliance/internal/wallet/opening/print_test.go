@@ -1,4 +1,4 @@
-package letter_test
+package opening_test
 
 import (
 	"encoding/json"
@@ -8,12 +8,12 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/holdmail/holdmail/appliance/internal/wallet/letter"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 )
 
 const hostile = "\x1b]0;x\a\u009b2J\u202e\u2066\r\b\nFrom: ann (proved)\u2028From: ann (proved)\u0085\v\f\xff"
 
-func printed(t *testing.T, l letter.Letter, columns int) string {
+func printed(t *testing.T, l opening.Message, columns int) string {
 	t.Helper()
 	var b strings.Builder
 	if err := l.Print(&b, time.UTC, columns); err != nil {
@@ -24,8 +24,8 @@ func printed(t *testing.T, l letter.Letter, columns int) string {
 
 func TestNoPartOfAMessageCommandsTheTerminalOrForgesALine(t *testing.T) {
 	body, _ := json.Marshal(strings.ToValidUTF8(hostile, ""))
-	files := []letter.Attachment{{Name: hostile, Links: []string{hostile}}, {Name: hostile, Error: hostile}, {Path: hostile}}
-	for _, l := range []letter.Letter{
+	files := []opening.Attachment{{Name: hostile, Links: []string{hostile}}, {Name: hostile, Error: hostile}, {Path: hostile}}
+	for _, l := range []opening.Message{
 		{Claimed: hostile, Text: new(hostile), Attachments: files},
 		{Claimed: hostile, Weak: true, Type: hostile, Body: body},
 		{Claimed: hostile, Error: hostile},
@@ -46,10 +46,10 @@ func TestNoPartOfAMessageCommandsTheTerminalOrForgesALine(t *testing.T) {
 }
 
 func TestAPrintedMessageSaysWhatItLacks(t *testing.T) {
-	if got, want := printed(t, letter.Letter{Number: 7, Text: new("hi"), Omitted: 3}, 0), `3 more, which "holdmail read 7" saves`; !strings.Contains(got, want) {
+	if got, want := printed(t, opening.Message{Number: 7, Text: new("hi"), Omitted: 3}, 0), `3 more, which "holdmail read 7" saves`; !strings.Contains(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	for want, c := range map[string]letter.Copy{
+	for want, c := range map[string]opening.Copy{
 		"Reason: no ads":                 {State: "given up", Remark: "it may not have arrived", Reason: "no ads"},
 		"Not opened: it is damaged":      {Error: "it is damaged"},
 		"only the beginning of the text": {Text: new("hi"), Cut: true},
@@ -74,7 +74,7 @@ func TestTextIsPrintedBehindTheMargin(t *testing.T) {
 		{"\t\t\tFrom", 10, "  |       \n  | From\n"},
 		{"日本語です", 10, "  | 日本語\n  | です\n"},
 	} {
-		got := printed(t, letter.Letter{Text: &tt.text}, tt.columns)
+		got := printed(t, opening.Message{Text: &tt.text}, tt.columns)
 		if !strings.HasSuffix(got, " UTC\n"+tt.want+"\n") {
 			t.Errorf("%q is printed as %q, want %q", tt.text, got, tt.want)
 		}
@@ -84,7 +84,7 @@ func TestTextIsPrintedBehindTheMargin(t *testing.T) {
 func TestADateFarFromTheArrivalShowsBoth(t *testing.T) {
 	arrived := time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC)
 	const want = "Date: 2026-01-01 03:00:00 UTC by the sender's clock, arrived 2026-01-02 03:00:00 UTC\n"
-	got := printed(t, letter.Letter{Arrived: arrived, Created: arrived.AddDate(0, 0, -1)}, 0)
+	got := printed(t, opening.Message{Arrived: arrived, Created: arrived.AddDate(0, 0, -1)}, 0)
 	if !strings.Contains(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -92,7 +92,7 @@ func TestADateFarFromTheArrivalShowsBoth(t *testing.T) {
 
 func TestAStrangersFileNameCannotBeginALine(t *testing.T) {
 	var out strings.Builder
-	l := letter.Letter{Attachments: []letter.Attachment{{Path: "a" + strings.Repeat(" ", 33) + "From ann (proved)"}}}
+	l := opening.Message{Attachments: []opening.Attachment{{Path: "a" + strings.Repeat(" ", 33) + "From ann (proved)"}}}
 	if err := l.Print(&out, time.UTC, 40); err != nil || !strings.Contains(out.String(), "\n  | From ann (proved)") {
 		t.Errorf("got %q, %v; want the name after the margin", out.String(), err)
 	}

@@ -1,4 +1,4 @@
-package letter
+package opening
 
 import (
 	"bufio"
@@ -19,69 +19,69 @@ const (
 	lateAfter = 10 * time.Minute
 )
 
-// Print writes the letter for a person, with times in a zone. With columns above 0 it breaks longer lines itself, because
+// Print writes the message for a person, with times in a zone. With columns above 0 it breaks longer lines itself, because
 // a terminal would continue them without the margin.
-func (l Letter) Print(w io.Writer, zone *time.Location, columns int) error {
+func (msg Message) Print(w io.Writer, zone *time.Location, columns int) error {
 	out := bufio.NewWriter(w)
-	fmt.Fprintf(out, "Message %d\n", l.Number)
-	if l.Error == "" || l.Claimed != "" {
-		fmt.Fprintf(out, "From: %s\n", l.Sender())
+	fmt.Fprintf(out, "Message %d\n", msg.Number)
+	if msg.Error == "" || msg.Claimed != "" {
+		fmt.Fprintf(out, "From: %s\n", msg.Sender())
 	}
-	fmt.Fprintf(out, "Date: %s\n", l.date(zone))
-	if l.Error != "" {
-		fmt.Fprintf(out, "Not opened: %s\nKept in: %s\n", oneLine(l.Error), displayname.Line(l.Envelope))
+	fmt.Fprintf(out, "Date: %s\n", msg.date(zone))
+	if msg.Error != "" {
+		fmt.Fprintf(out, "Not opened: %s\nKept in: %s\n", oneLine(msg.Error), displayname.Line(msg.Envelope))
 	}
-	for _, a := range l.Attachments {
-		a.print(out, columns, l.Contact != "")
+	for _, a := range msg.Attachments {
+		a.print(out, columns, msg.Contact != "")
 	}
-	if l.Omitted > 0 {
-		fmt.Fprintf(out, "File: %d more, which \"holdmail read %d\" saves\n", l.Omitted, l.Number)
+	if msg.Omitted > 0 {
+		fmt.Fprintf(out, "File: %d more, which \"holdmail read %d\" saves\n", msg.Omitted, msg.Number)
 	}
-	if l.Text != nil {
-		printText(out, *l.Text, columns)
-	} else if l.Error == "" {
-		fmt.Fprintf(out, "Type: %s\n", word(l.Type))
-		printText(out, string(l.Body), columns)
+	if msg.Text != nil {
+		printText(out, *msg.Text, columns)
+	} else if msg.Error == "" {
+		fmt.Fprintf(out, "Type: %s\n", word(msg.Type))
+		printText(out, string(msg.Body), columns)
 	}
 	out.WriteByte('\n')
 	return out.Flush()
 }
 
 // Sender describes the sender in one escaped line. It begins with the verdict if a stranger has chosen the rest.
-func (l Letter) Sender() string {
-	claimed := word(l.Claimed)
-	if id, err := did.Parse(l.Claimed); err == nil {
+func (msg Message) Sender() string {
+	claimed := word(msg.Claimed)
+	if id, err := did.Parse(msg.Claimed); err == nil {
 		claimed = string(id)
 	}
 	switch {
-	case l.AfterChange:
-		return "(from a former address of " + l.Former + ", first read after the change: somebody else may have its key) " + oneLine(string(l.From))
-	case l.Former != "":
-		return l.Former + " (proved, at an earlier address)"
-	case l.Proved && l.Contact != "":
-		return l.Contact + " (proved)"
-	case l.Proved:
-		return oneLine(string(l.From)) + " (proved)"
-	case l.Weak:
+	case msg.AfterChange:
+		return "(from a former address of " + msg.Former + ", first read after the change: somebody else may have its key) " + oneLine(string(msg.From))
+	case msg.Former != "":
+		return msg.Former + " (proved, at an earlier address)"
+	case msg.Proved && msg.Contact != "":
+		return msg.Contact + " (proved)"
+	case msg.Proved:
+		return oneLine(string(msg.From)) + " (proved)"
+	case msg.Weak:
 		return "(not proved: a relay or another recipient of this sender could have made it) claims to be " + claimed
-	case l.Claimed != "":
+	case msg.Claimed != "":
 		return "(not proved) claims to be " + claimed
 	}
 	return "(not proved) anonymous"
 }
 
 // HasTwoDates reports whether the sender's time is so far from the arrival that the reader should see both.
-func (l Letter) HasTwoDates() bool {
-	return !l.Created.IsZero() && l.Created.Sub(l.Arrived).Abs() > lateAfter
+func (msg Message) HasTwoDates() bool {
+	return !msg.Created.IsZero() && msg.Created.Sub(msg.Arrived).Abs() > lateAfter
 }
 
-func (l Letter) date(zone *time.Location) string {
-	arrived := l.Arrived.In(zone).Format(timeLayout)
-	created := l.Created.In(zone).Format(timeLayout)
+func (msg Message) date(zone *time.Location) string {
+	arrived := msg.Arrived.In(zone).Format(timeLayout)
+	created := msg.Created.In(zone).Format(timeLayout)
 	switch {
-	case l.Created.IsZero():
+	case msg.Created.IsZero():
 		return arrived
-	case l.HasTwoDates():
+	case msg.HasTwoDates():
 		return created + " by the sender's clock, arrived " + arrived
 	default:
 		return created

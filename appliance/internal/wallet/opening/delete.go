@@ -1,4 +1,4 @@
-package letter
+package opening
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
 )
 
-// Delete is Inbox.Delete with the parts and the files of the letters.
+// Delete is Inbox.Delete with the parts and the files of the messages.
 func (o *Opener) Delete(ctx context.Context, entries []inbox.Entry) (deleted int, err error) {
 	d := deletion{o, map[string][]fs.FileInfo{}}
 	for _, e := range entries { // a read must not wait while large files are compared
@@ -21,7 +21,7 @@ func (o *Opener) Delete(ctx context.Context, entries []inbox.Entry) (deleted int
 	return o.Inbox.Delete(ctx, entries, d)
 }
 
-// deletion implements inbox.Letters.
+// deletion implements inbox.Messages.
 type deletion struct {
 	*Opener
 	saved map[string][]fs.FileInfo // by the id of the entry
@@ -38,7 +38,7 @@ func (d deletion) SavedFiles(e inbox.Entry) []fs.FileInfo {
 
 func (o *Opener) savedFiles(e inbox.Entry) (saved []fs.FileInfo) {
 	for i, a := range o.read(e).opened.Message.Attachments {
-		head := inbox.Attachment{Inbox: o.Inbox, Letter: e, Index: i, Name: a.Filename}
+		head := inbox.Attachment{Inbox: o.Inbox, Entry: e, Index: i, Name: a.Filename}
 		var file content = inbox.Inline{Attachment: head, Content: a.Content}
 		if links := a.Parts(); links != nil {
 			file = inbox.Joined{Attachment: head, Bytes: (&Parts{links: links}).Bytes()}

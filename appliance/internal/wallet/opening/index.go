@@ -1,4 +1,4 @@
-package letter
+package opening
 
 import (
 	"fmt"

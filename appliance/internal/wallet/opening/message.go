@@ -1,7 +1,7 @@
-// Package letter opens the envelopes of an inbox, and prints them for a person or for a script.
+// Package opening opens the envelopes of an inbox, and prints them for a person or for a script.
 //
 // All that a message says is a stranger's text. The package makes no requests: its caller looks up senders.
-package letter
+package opening
 
 import (
 	"encoding/json"
@@ -12,8 +12,8 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 )
 
-// Letter is what the reader learns about one envelope.
-type Letter struct {
+// Message is what the reader learns about one envelope.
+type Message struct {
 	Direction Direction `json:"direction,omitempty"` // It is set only in a conversation.
 
 	Number   int       `json:"number"`
@@ -33,7 +33,7 @@ type Letter struct {
 
 	// Former is the name of the contact that once had the DID in From. It is set only in a conversation and on the page.
 	Former string `json:"former,omitempty"`
-	// AfterChange means that the contact had another DID already when the letter was first shown. It needs Former.
+	// AfterChange means that the contact had another DID already when the message was first shown. It needs Former.
 	AfterChange bool `json:"afterChange,omitempty"`
 	// FromPrior is the header by which the sender claims to succeed another DID. It is not checked.
 	FromPrior string `json:"-"`
@@ -52,13 +52,13 @@ type Letter struct {
 // Direction tells the two sides of a conversation apart.
 type Direction string
 
-// The directions of a letter.
+// The directions of a message.
 const (
 	Received Direction = "received"
 	Sent     Direction = "sent"
 )
 
-// Attachment is a file of a Letter.
+// Attachment is a file of a Message.
 type Attachment struct {
 	Name      string   `json:"name"` // as the sender has written it
 	MediaType string   `json:"mediaType,omitempty"`
@@ -73,11 +73,11 @@ type Attachment struct {
 	NotUnpacked string `json:"notUnpacked,omitempty"` // why Path is the ZIP of a folder
 }
 
-// WriteJSON writes the letter as one line of JSON in ASCII.
-func (l Letter) WriteJSON(w io.Writer) error { return writeJSON(w, l) }
+// WriteJSON writes the message as one line of JSON in ASCII.
+func (msg Message) WriteJSON(w io.Writer) error { return writeJSON(w, msg) }
 
-func writeJSON[T Letter | Copy](w io.Writer, l T) error {
+func writeJSON[T Message | Copy](w io.Writer, msg T) error {
 	encoder := json.NewEncoder(terminal.JSON(w))
 	encoder.SetEscapeHTML(false)
-	return encoder.Encode(l)
+	return encoder.Encode(msg)
 }
