@@ -53,15 +53,15 @@ func checkFormBehindProxy(t *testing.T, e *entrance, b *tab) {
 	ann := newPenPal(t, "SSL_CERT_FILE="+e.ca.File)
 	ann.machine = e.onClient
 	e.set("HOLDMAIL_MAILBOXES=" + string(ann.at(t, e.origin).DID))
-	// The first is at the limit, the second fits one envelope, and the third is at the limit of raw parts.
-	for _, size := range []int{3_450_000, 2_500_000, 4_590_000} {
+	// The first is at the limit, the second keeps a file inline, and the third is at the limit of raw parts.
+	for _, sizes := range [][]int{{3_450_000}, {2_000_000, 550_000}, {4_590_000}} {
 		e.restart(t, t) // with a new budget
-		file := noiseOf(size)
-		b.write(t, ann.link(t), "signed", savedAs(t, "form.pdf", file))
+		paths, files := filesOfSizes(t, sizes...)
+		b.write(t, ann.link(t), "signed", paths...)
 		b.do(t, "evaluate", compressAlways)
 		b.click(t, "#send", "Sent")
 		b.finds(t, "statusesOfGzip.includes(202) && !statusesOfGzip.includes(400)", "true")
-		ann.readsFiles(t, "signed", file)
+		ann.readsFiles(t, "signed", files...)
 	}
 }
 

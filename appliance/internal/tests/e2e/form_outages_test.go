@@ -3,14 +3,11 @@
 package e2e
 
 import (
-	"bytes"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -90,8 +87,8 @@ func TestTheFormInOutages(t *testing.T) {
 			{"hurries when it is online or visible again", checkOutageHurry},
 			{"repeats no refusal for room, and offers to continue", checkOutageRoom},
 			{"remembers an unconfirmed try", checkOutageUnconfirmed},
-			{"splits what a proxy cuts off", checkOutageCuts},
-			{"splits nothing for an outage", checkOutageWithoutCuts},
+			{"says that a proxy cuts a message off, and keeps its bytes", checkOutageCuts},
+			{"takes no outage for such a cut", checkOutageWithoutCuts},
 		} {
 			t.Run(story.name, func(t *testing.T) { story.check(t, b) })
 		}
@@ -260,66 +257,28 @@ func checkOutageUnconfirmed(t *testing.T, b *tab) {
 }
 
 func checkOutageCuts(t *testing.T, b *tab) {
-	s, photo := newFormSite(t), noiseOf(threeParts)
 	for _, cut := range []http.HandlerFunc{refuseWith(http.StatusBadGateway, ""), reset} {
-		s.cutLarge(cut)
+		s, photo := newFormSite(t), noiseOf(threeParts)
+		s.cutLarge(func(w http.ResponseWriter, r *http.Request) {
+			s.passOn(httptest.NewRecorder(), r)
+			cut(w, r)
+		})
 		b.write(t, s.link, "look", savedAs(t, "photo", photo))
 		b.fakeClock(t)
 		b.runClock(t)
-		b.click(t, "#send", "Sent")
+		b.click(t, "#send", "may have arrived", "may be too large")
 		b.pauses(t, "1")
 		s.ann.readsFiles(t, "look", photo)
+		s.lasting(nil)
+		b.click(t, "#send", "Sent")
+		s.wantEnvelopes(t, 1, 0)
+		s.ann.reads(t, "")
 	}
-
-	for _, readsMeanwhile := range []bool{false, true} { // the whole envelope arrives, and so do the parts
-		text := "once"
-		s.cutLarge(func(w http.ResponseWriter, r *http.Request) {
-			s.passOn(httptest.NewRecorder(), r)
-			w.WriteHeader(http.StatusBadGateway)
-		})
-		b.write(t, s.link, text, savedAs(t, "photo", photo))
-		b.fakeClock(t)
-		b.do(t, "click", "#send")
-		b.pauses(t, "1")
-		if readsMeanwhile {
-			s.ann.readsFiles(t, text, photo)
-			text = ""
-		}
-		b.endPause(t)
-		b.sees(t, "#status", "Sent")
-		s.ann.readsFiles(t, text, photo)
-	}
-
-	var late atomic.Pointer[http.Request] // the whole envelope arrives after the parts were read
-	s.cutLarge(func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body) // it is in memory
-		held := r.Clone(t.Context())
-		held.Body = io.NopCloser(bytes.NewReader(body))
-		late.Store(held)
-		w.WriteHeader(http.StatusBadGateway)
-	})
-	b.write(t, s.link, "late", savedAs(t, "photo", photo))
-	b.fakeClock(t)
-	b.runClock(t)
-	b.click(t, "#send", "Sent")
-	s.ann.readsFiles(t, "late", photo)
-	response := httptest.NewRecorder()
-	s.passOn(response, late.Load())
-	if response.Code/100 != 2 {
-		t.Fatalf("the late envelope gets the status %d, want 2xx", response.Code)
-	}
-	s.ann.readsFiles(t, "", photo)
-
-	b.write(t, s.link, "")
-	b.do(t, "evaluate", "document.querySelector('#text').value = 'x'.repeat(800000); 0")
-	b.fakeClock(t)
-	b.runClock(t)
-	b.click(t, "#send", "may have arrived", "may be too large")
-	b.pauses(t, "1")
 }
 
 func checkOutageWithoutCuts(t *testing.T, b *tab) {
-	s, badGateway := newFormSite(t), refuseWith(http.StatusBadGateway, "")
+	var s *formSite // Each case has its own, because the form sends raw parts once the owner has read.
+	badGateway := refuseWith(http.StatusBadGateway, "")
 	onlyPosts := func(h http.HandlerFunc) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodPost {
@@ -339,6 +298,7 @@ func checkOutageWithoutCuts(t *testing.T, b *tab) {
 		"it is as small as a part": {onlyPosts(badGateway), partBytes},
 	} {
 		t.Log(name)
+		s = newFormSite(t)
 		photo := noiseOf(tt.size)
 		b.write(t, s.link, "look", savedAs(t, "photo", photo))
 		b.fakeClock(t)
@@ -354,6 +314,7 @@ func checkOutageWithoutCuts(t *testing.T, b *tab) {
 	}
 
 	// A phone ends the connections of a page that is out of sight.
+	s = newFormSite(t)
 	b.write(t, s.link, "away", savedAs(t, "photo", noiseOf(threeParts)))
 	b.fakeClock(t)
 	posted, back := make(chan struct{}), make(chan struct{})
@@ -376,7 +337,4 @@ func checkOutageWithoutCuts(t *testing.T, b *tab) {
 		back <- struct{}{}
 	}
 	b.sees(t, "#status", "Sent")
-	if slices.ContainsFunc(s.deposits.all(), isPart) {
-		t.Error("the page has sent parts")
-	}
 }

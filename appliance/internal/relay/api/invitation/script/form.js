@@ -47,8 +47,8 @@ const SCREENSHOT = 'Replace each large photo with a screenshot of it';
 /** @type {Attachment[]} */
 let attachments = [];
 let lastID = 0;
-/** @type {Transfer | undefined} It lasts from the first attempt until the receipt. */
-let transfer;
+/** @type {Transfer[]} They last until a receipt. Each but the last may have arrived, and so keeps its draft. */
+let transfers = [];
 
 async function start() {
   const obstacle = await findObstacle();
@@ -124,7 +124,7 @@ function draftBytes() {
 
 function draftChanged() {
   ui.empty.textContent = ui.refused.textContent = '';
-  const isAdvice = transfer && ui.status.className === 'bad'; // after a failed attempt, it stays while the sender follows it
+  const isAdvice = transfers.length > 0 && ui.status.className === 'bad'; // after a failed attempt, it stays while the sender follows it
   if (!isAdvice) ui.status.replaceChildren();
   showHints();
 }
@@ -224,21 +224,20 @@ async function send() {
     showStatus('bad', refusalTitle(), flaw);
     return;
   }
-  const current = transfer ??= new Transfer(offer);
-  const { result, advice } = await whileAwake(() => upload(current));
+  const { result, advice, transfer } = await whileAwake(upload);
   if (result === 'stored') {
-    transfer = undefined;
+    transfers = [];
     attachments = [];
     ui.text.value = '';
     showAttachments();
     showStatus('good', 'Sent', advice);
   } else {
-    showStatus('bad', result === 'unknown' ? 'Your message may have arrived' : refusalTitle(), `${advice} ${outlookOf(current, currentDraft())}`);
+    showStatus('bad', result === 'unknown' ? 'Your message may have arrived' : refusalTitle(), `${advice} ${outlookOf(transfer, currentDraft())}`);
   }
 }
 
 function refusalTitle() {
-  return transfer?.anyMayHaveArrived ? 'An earlier attempt may have arrived, but this one did not' : 'Your message did not get through';
+  return transfers[0]?.mayHaveArrived ? 'An earlier attempt may have arrived, but this one did not' : 'Your message did not get through';
 }
 
 /**
@@ -259,16 +258,23 @@ function findFlaw(opening) {
  */
 function outlookOf(failed, draft) {
   const once = 'From this page, the same message will not arrive twice. A changed one counts as new.';
-  if (failed.isStale(draft)) return `The next attempt begins again. ${failed.mayHaveArrived ? once : ''}`;
+  if (failed.isStale) return `The next attempt begins again. ${failed.mayHaveArrived ? once : ''}`;
   if (failed.mayHaveArrived) return once;
   return `Your draft stays while this page is open.${failed.progressOf(draft) > 0 ? ' The next attempt goes on where this one has stopped.' : ''}`;
 }
 
-/**
- * Makes one attempt, with a progress bar and a button that stops it.
- * @param {Transfer} current
- */
-async function upload(current) {
+/** @param {Draft} draft */
+async function transferOf(draft) {
+  for (const transfer of transfers) {
+    if (!transfer.mayHaveArrived || await transfer.has(draft)) return transfer;
+  }
+  const transfer = new Transfer(offer);
+  transfers.push(transfer);
+  return transfer;
+}
+
+/** Makes one attempt, with a progress bar and a button that stops it. */
+async function upload() {
   const stopper = new AbortController();
   ui.stop.onclick = () => {
     ui.send.focus();
@@ -283,7 +289,9 @@ async function upload(current) {
   try {
     await positionsChecked();
     if (!stopper.signal.aborted && !mayGoUnclean(attachments)) stopper.abort();
-    return await current.send(currentDraft(), { signal: stopper.signal, onProgress, onWait: (obstacle) => waiting.setObstacle(obstacle) });
+    const transfer = await transferOf(currentDraft());
+    const outcome = await transfer.send(currentDraft(), { signal: stopper.signal, onProgress, onWait: (obstacle) => waiting.setObstacle(obstacle) });
+    return { ...outcome, transfer };
   } finally {
     waiting.close();
     ui.stop.hidden = true;
@@ -300,7 +308,7 @@ function showSending(obstacle) {
 /** Between attempts, shows whether the next one would go on where the last has stopped. */
 function showNextAttempt() {
   if (!ui.stop.hidden) return;
-  const fraction = transfer?.progressOf(currentDraft()) ?? 0;
+  const fraction = Math.max(0, ...transfers.map((transfer) => transfer.progressOf(currentDraft())));
   showProgress(fraction);
   ui.upload.hidden = fraction === 0;
   ui.send.textContent = fraction === 0 ? SEND : 'Continue';

@@ -29,7 +29,6 @@ const TOO_LATE = { result: 'refused', advice: 'The upload has taken so long that
 const CUT_OFF = {
   result: 'refused',
   advice: 'The server answers, but has broken the upload off twice, so it may be too large for the server. Try again, perhaps with less in one message.',
-  isOverProxyLimit: true,
 };
 
 /**

@@ -1,5 +1,5 @@
 // Brings a draft to the relay, in one envelope or in parts, and remembers how far the attempts have come.
-/* global seal, newSealing, utf8, toJSON, digestOf, depositPatiently, currentOffer, Compressor, Flight, startClock, readRange, countParts, Parts, linkedData, PART_BYTES, LONGEST_LINK */
+/* global seal, utf8, digestOf, depositPatiently, currentOffer, Compressor, Flight, startClock, readRange, countParts, Parts, linkedData, PART_BYTES, LONGEST_LINK, PIECE_TYPE */
 /* exported Transfer, messageLimit */
 'use strict';
 
@@ -17,13 +17,6 @@
  * @property {Content['body']} body
  * @property {File[]} files
  *
- * @typedef {object} Letter The envelope with the text. It has the files, or the links to their parts.
- * @property {Draft} draft
- * @property {string} id of its message
- * @property {string} digest of its content
- * @property {Bytes} envelope
- * @property {boolean} mayHaveArrived
- *
  * @typedef {object} Upload How far the parts of one file have come.
  * @property {() => number} age of the first part, in milliseconds
  * @property {number} confirmed the number of parts that the relay has confirmed
@@ -31,6 +24,9 @@
  */
 
 const PART_CAPACITY = PART_BYTES + 2000; // a part has the name of its file twice
+const PROXY_BYTES = 1e6; // an envelope of this size passes a proxy with its defaults
+const MAX_EXTRA_POSTS = 16; // for files that do not fill their parts
+const MAX_ENVELOPE_CAPACITY = 16 << 20; // the wallet has the same rule
 const MAX_PART_AGE_MS = 24 * 3600_000; // a wallet, or a relay to which mail is forwarded, also keeps a part only for a time
 
 /** @type {Outcome} */
@@ -55,12 +51,16 @@ function capacityOf(bytes, { kid }) {
  * @param {Offer} offer
  */
 function envelopeLimit(offer) {
-  return Math.min(capacityOf(offer.uploadLimit, offer), 16 << 20); // the wallet has the same rule
+  return Math.min(capacityOf(offer.uploadLimit, offer), MAX_ENVELOPE_CAPACITY);
 }
 
-/** @param {Offer} offer */
-function takesParts(offer) {
-  return offer.room > 0 && PART_CAPACITY <= envelopeLimit(offer);
+/**
+ * Returns how many bytes of text and files a message in parts can have, or 0.
+ * @param {Offer} offer
+ */
+function partsLimit(offer) {
+  const share = offer.rawParts ? 0.73 : 0.55; // of the room, which counts envelopes
+  return PART_CAPACITY <= envelopeLimit(offer) ? Math.min(share * offer.room, 500e6) : 0;
 }
 
 /**
@@ -68,8 +68,7 @@ function takesParts(offer) {
  * @param {Offer} offer
  */
 function messageLimit(offer) {
-  const share = offer.rawParts ? 0.73 : 0.55; // of the room, which counts envelopes
-  return Math.max(envelopeLimit(offer), takesParts(offer) ? Math.min(share * offer.room, 500e6) : 0);
+  return Math.max(envelopeLimit(offer), partsLimit(offer));
 }
 
 /** @param {Draft} draft */
@@ -83,129 +82,140 @@ function bytesOf(files) {
 }
 
 /**
- * @param {Draft} a
- * @param {Draft} b
+ * Returns the size of a message's envelope, or slightly more.
+ * @param {Draft} draft
+ * @param {File[]} linked the files that go in parts
+ * @param {Recipient} recipient
  */
-function isSameDraft(a, b) {
-  return JSON.stringify(a.body) === JSON.stringify(b.body) && a.files.length === b.files.length && a.files.every((file, i) => file === b.files[i]);
+function envelopeBytes({ body, files }, linked, { to, kid }) {
+  const labels = utf8(JSON.stringify([to, body, files.map(({ name, type }) => [name, type || PIECE_TYPE])])).length;
+  const contents = files.map((file) => linked.includes(file) ? 52 + countParts(file) * (LONGEST_LINK.length + 3) : file.size * 4 / 3);
+  return contents.reduce((sum, bytes) => sum + 60 + bytes, 200 + labels) * 4 / 3 + kid.length + 600; // the numbers are for JSON and headers
 }
 
-/** The attempts to send one message. The draft may change between them. After a receipt, the next message needs a new Transfer. */
+/**
+ * Returns the files that go in parts, in their order. The wallet has the same rule.
+ * @param {Draft} draft
+ * @param {Offer} offer
+ * @param {number} maxBytes of the message's envelope
+ */
+function filesForParts(draft, offer, maxBytes) {
+  const whole = envelopeBytes(draft, [], offer);
+  const spareBytes = partsLimit(offer) - sizeOf(draft);
+  const fitsWhole = whole <= maxBytes && sizeOf(draft) <= envelopeLimit(offer);
+  const prefersWhole = whole <= PROXY_BYTES || !offer.rawParts; // without raw parts, the recipient may have another wallet
+  if (spareBytes < 0 || (fitsWhole && prefersWhole)) return [];
+
+  const linked = draft.files.filter(({ size }) => size > 0).sort((a, b) => b.size - a.size);
+  const takesInline = offer.rawParts && maxBytes >= PROXY_BYTES;
+  const inlineBytes = takesInline ? Math.min(PROXY_BYTES, 5 * spareBytes) : 0; // an inline file takes more room than its parts
+  while (linked.length > 0 && envelopeBytes(draft, linked.slice(0, -1), offer) <= inlineBytes) linked.pop();
+  const extraPosts = linked.reduce((sum, file) => sum + countParts(file), 0) - Math.ceil(bytesOf(linked) / PART_BYTES);
+  return fitsWhole && extraPosts > MAX_EXTRA_POSTS ? [] : draft.files.filter((file) => linked.includes(file));
+}
+
+/**
+ * Returns all of a draft but the contents of its files.
+ * @param {Draft} draft
+ */
+function outlineOf({ body, files }) {
+  return JSON.stringify([body, files.map(({ name, type, size }) => [name, type, size])]);
+}
+
+/**
+ * Reports whether two files of one size are equal, as they are if the sender has chosen a file again. It reads no large file.
+ * @param {File} a
+ * @param {File | undefined} b
+ */
+async function isSameFile(a, b) {
+  if (a === b || !b || a.size > MAX_ENVELOPE_CAPACITY) return a === b;
+  const digests = Promise.all([a, b].map(async (file) => digestOf(await readRange(file, 0, file.size))));
+  return digests.then(([first, second]) => first === second, () => false);
+}
+
+/**
+ * The attempts to send one message. Its draft may change between them, until it may have arrived. From then on its bytes
+ * never change, because the recipient recognises a repeat only by them.
+ */
 class Transfer {
   #offer;
   #compressor;
-  /** @type {Letter | undefined} The recipient recognises a repeat only by its bytes. */
-  #letter;
+  /** @type {Draft} */
+  #draft = { body: { content: '' }, files: [] };
+  /** @type {File[]} The files of the draft that go in parts. */
+  #linked = [];
+  /** @type {Bytes | undefined} It has the text, the other files, and the links to the parts. */
+  #envelope;
+  /** The limit of that envelope, which a proxy's refusal lowers. */
+  #maxBytes;
   /** @type {WeakMap<File, Parts>} */
   #parts = new WeakMap();
   /** @type {WeakMap<File, Upload>} */
   #uploads = new WeakMap();
   /** @type {string[]} The newest receipts. Each stands only for those that its post has shown. A relay of release 12 gives none. */
   #receipts = [];
-  /** A draft of this size has been too large for one envelope. */
-  #splitFrom = Infinity;
-  /** @type {{draft: Draft, id: string, digest: string} | undefined} The envelope of a draft that was split although it may have arrived. */
-  #whole;
-  /** Is true if any letter may have arrived, also one of a draft that has changed since. */
-  anyMayHaveArrived = false;
+  mayHaveArrived = false;
 
   /** @param {Offer} offer whose rawParts an attempt may update */
   constructor(offer) {
     this.#offer = offer;
+    this.#maxBytes = offer.uploadLimit;
     this.#compressor = new Compressor(offer);
   }
 
-  /** Is true if the last letter may have arrived. */
-  get mayHaveArrived() {
-    return this.#letter?.mayHaveArrived ?? false;
+  /**
+   * Reports whether a draft equals the one of the last attempt.
+   * @param {Draft} draft
+   */
+  async has(draft) {
+    if (outlineOf(draft) !== outlineOf(this.#draft)) return false;
+    for (const [i, file] of draft.files.entries()) {
+      if (!await isSameFile(file, this.#draft.files[i])) return false;
+    }
+    return true;
   }
 
   /**
-   * Returns the fraction of the draft that the next attempt would not send again.
+   * Returns the fraction of a draft that the next attempt would not send again.
    * @param {Draft} draft
    */
   progressOf(draft) {
-    const isOfOtherLetter = this.#letter?.mayHaveArrived && !isSameDraft(this.#letter.draft, draft);
-    const hasParts = draft.files.some((file) => this.#uploads.has(file));
-    if (!hasParts || !this.#goesInParts(draft) || this.isStale(draft) || isOfOtherLetter) return 0;
-    return this.#confirmedBytes(draft) / bytesOf(draft.files);
+    const isOther = this.mayHaveArrived && outlineOf(draft) !== outlineOf(this.#draft);
+    if (isOther || this.isStale || this.#confirmedBytes(draft.files) === 0) return 0;
+    const linked = this.mayHaveArrived ? draft.files : filesForParts(draft, this.#offer, this.#maxBytes);
+    return this.#confirmedBytes(linked) / bytesOf(draft.files);
   }
 
-  /**
-   * Reports whether the draft's parts are too old for a letter, which must leave the recipient time to fetch them.
-   * @param {Draft} draft
-   */
-  isStale(draft) {
-    return this.#ageOf(draft) > Math.min(this.#offer.lifetime * 1000 / 2, MAX_PART_AGE_MS);
+  /** Is true if the parts are too old for their message, which must leave the recipient time to fetch them. */
+  get isStale() {
+    return this.#age > Math.min(this.#offer.lifetime * 1000 / 2, MAX_PART_AGE_MS);
   }
 
   /**
    * Makes one attempt. The result is about the whole message. It throws an UnreadableFile if a file cannot be read.
-   * @param {Draft} draft
-   * @param {Attempt} attempt
-   */
-  async send(draft, attempt) {
-    const outcome = this.#goesInParts(draft) ? await this.#sendInParts(draft, attempt) : await this.#sendWholeOrSplit(draft, attempt);
-    if (outcome.result === 'stored' && this.#goesInParts(draft)) unfinishedBytes -= this.#confirmedBytes(draft);
-    return outcome.isMailboxFull ? { ...outcome, advice: this.#adviceForRoom(draft, outcome.advice) } : outcome;
-  }
-
-  /**
-   * @param {Draft} draft
-   * @param {string} advice for any full mailbox
-   */
-  #adviceForRoom(draft, advice) {
-    const isInParts = this.#goesInParts(draft);
-    if (unfinishedBytes > (isInParts ? this.#confirmedBytes(draft) : 0)) return STOPPED_UPLOAD;
-    return isInParts ? `${advice} If there was a stopped upload, it takes room until then.` : advice; // an earlier page may have left it
-  }
-
-  /**
-   * @param {Draft} draft
-   * @param {Attempt} attempt
-   */
-  async #sendWholeOrSplit(draft, attempt) {
-    const letter = await this.#letterFor(draft, await contentOf(draft, () => undefined));
-    const outcome = letter.envelope.length > this.#offer.uploadLimit ? TOO_LARGE : await this.#postLetter(letter, attempt, { isTooLate: () => false, receipts: [] });
-    if (!this.#canSplit(draft) || !(outcome.isOverProxyLimit || outcome === TOO_LARGE)) return outcome;
-    this.#splitFrom = sizeOf(draft);
-    if (letter.mayHaveArrived) this.#whole = { draft, id: letter.id, digest: await digestOf(letter.envelope) };
-    return this.#sendInParts(draft, attempt);
-  }
-
-  /** @param {Draft} draft */
-  #canSplit({ files }) {
-    return takesParts(this.#offer) && files.reduce((sum, file) => sum + countParts(file), 0) > 1;
-  }
-
-  /** @param {Draft} draft */
-  #goesInParts(draft) {
-    const size = sizeOf(draft);
-    const wasTooLarge = this.#canSplit(draft) && size >= this.#splitFrom;
-    return wasTooLarge || size > envelopeLimit(this.#offer);
-  }
-
-  /**
-   * Posts all parts again, once, if the relay may have lost some.
-   * @param {Draft} draft
+   * @param {Draft} draft is ignored once the message may have arrived
    * @param {Attempt} attempt
    * @returns {Promise<Outcome>}
    */
-  async #sendInParts(draft, attempt) {
-    const longest = await seal(await contentOf(draft, (file) => Array(countParts(file)).fill(LONGEST_LINK)), this.#offer, this.#marksOf(draft));
-    if (longest.length > this.#offer.uploadLimit) return TOO_LARGE;
+  async send(draft, attempt) {
+    if (!this.mayHaveArrived && !await this.#take(draft, attempt.signal)) return TOO_LARGE;
+    const outcome = await this.#sendUntilKept(attempt);
+    if (outcome.isOverProxyLimit && this.#linkMore()) return this.send(draft, attempt);
+    if (outcome.result === 'stored') unfinishedBytes -= this.#confirmedBytes();
+    return outcome.isMailboxFull ? { ...outcome, advice: this.#adviceForRoom(outcome.advice) } : outcome;
+  }
 
-    if (this.isStale(draft)) this.#beginAgain();
-    if (this.#letter && this.#letter.digest !== await digestOf(toJSON(await this.#linkedContent(draft)))) this.#dropLetter();
-    if (!this.mayHaveArrived) await this.#renewOffer(attempt.signal); // otherwise the parts must keep their bytes
-    if (sizeOf(draft) > messageLimit(this.#offer)) return TOO_LARGE;
-    for (let round = 1; ; round++) {
-      const outcome = await this.#sendPartsAndLetter(draft, attempt);
-      if (!outcome.hasLostParts || this.#receipts.length === 0) return outcome;
-      this.#beginAgain();
-      unfinishedBytes = 0;
-      if (round === 2) return { ...outcome, advice: LOST_TWICE };
-    }
+  /**
+   * Chooses the shape of a draft, and reports whether the relay takes it.
+   * @param {Draft} draft
+   * @param {AbortSignal} signal
+   */
+  async #take(draft, signal) {
+    if (!await this.has(draft)) [this.#draft, this.#envelope] = [draft, undefined];
+    const mayNeedParts = envelopeBytes(draft, [], this.#offer) > Math.min(PROXY_BYTES, this.#maxBytes);
+    if (mayNeedParts) await this.#renewOffer(signal);
+    this.#linked = filesForParts(this.#draft, this.#offer, this.#maxBytes);
+    return sizeOf(draft) <= messageLimit(this.#offer) && envelopeBytes(this.#draft, this.#linked, this.#offer) <= this.#offer.uploadLimit;
   }
 
   /**
@@ -214,53 +224,92 @@ class Transfer {
    */
   async #renewOffer(signal) {
     const { rawParts } = await currentOffer(signal) ?? this.#offer;
-    if (this.#offer.rawParts && !rawParts) this.#dropParts();
+    if (rawParts !== this.#offer.rawParts) this.#envelope = undefined;
+    if (this.#offer.rawParts && !rawParts) {
+      this.#parts = new WeakMap();
+      this.#beginAgain();
+    }
     this.#offer.rawParts = rawParts;
   }
 
+  /** Heeds that a proxy has refused the message's envelope for its size, and reports whether more files now go in parts. */
+  #linkMore() {
+    if (this.mayHaveArrived || !this.#envelope) return false;
+    const maxBytes = Math.min(this.#maxBytes, this.#envelope.length - 1);
+    if (filesForParts(this.#draft, this.#offer, maxBytes).length <= this.#linked.length) return false;
+    [this.#maxBytes, this.#envelope] = [maxBytes, undefined];
+    return true;
+  }
+
+  /** @param {string} advice for any full mailbox */
+  #adviceForRoom(advice) {
+    if (unfinishedBytes > this.#confirmedBytes()) return STOPPED_UPLOAD;
+    return this.#linked.length > 0 ? `${advice} If there was a stopped upload, it takes room until then.` : advice; // an earlier page may have left it
+  }
+
   /**
-   * Sends the letter last, so that an unfinished upload is no message.
-   * @param {Draft} draft
+   * Posts all parts again, once, if the relay may have lost some. The message goes last, so that an unfinished upload is none.
    * @param {Attempt} attempt
    * @returns {Promise<Outcome>}
    */
-  async #sendPartsAndLetter(draft, attempt) {
-    const failure = await this.#sendParts(draft, attempt);
-    if (failure) return { ...failure, result: 'refused' };
+  async #sendUntilKept(attempt) {
+    if (this.isStale) this.#beginAgain();
+    for (let round = 1; ; round++) {
+      const outcome = await this.#sendParts(attempt) ?? await this.#sendMessage(attempt);
+      if (!outcome.hasLostParts || this.#receipts.length === 0) return outcome;
+      this.#beginAgain();
+      unfinishedBytes = 0;
+      if (round === 2) return { ...outcome, advice: LOST_TWICE };
+    }
+  }
 
-    const letter = await this.#letterFor(draft, await this.#linkedContent(draft), this.#marksOf(draft));
-    const outcome = await this.#postLetter(letter, { ...attempt, onProgress: () => attempt.onProgress(1) }, this.#guardsOf(draft));
-    const mayHaveExpired = this.#ageOf(draft) >= this.#offer.lifetime * 1000;
-    return outcome.result === 'stored' && mayHaveExpired ? { result: 'unknown', advice: 'The confirmation came so late that its files may have expired.' } : outcome;
+  /**
+   * @param {Attempt} attempt
+   * @returns {Promise<Outcome>}
+   */
+  async #sendMessage(attempt) {
+    this.#envelope ??= await seal(await this.#content(), this.#offer);
+    const inParts = bytesOf(this.#linked) / bytesOf(this.#draft.files) || 0;
+    const onProgress = (/** @type {number} */ fraction) => attempt.onProgress(inParts + (1 - inParts) * fraction);
+    const outcome = await this.#post({ envelope: this.#envelope }, { ...attempt, onProgress }, { avoidsDoubt: !this.mayHaveArrived });
+    this.mayHaveArrived ||= outcome.result !== 'refused';
+    const mayHaveExpired = outcome.result === 'stored' && this.#age > this.#offer.lifetime * 1000;
+    return mayHaveExpired ? { result: 'unknown', advice: 'The confirmation came so late that its files may have expired.' } : outcome;
+  }
+
+  /** @returns {Promise<Content>} */
+  async #content() {
+    const attachments = await Promise.all(this.#draft.files.map(async (file, i) => {
+      const links = this.#linked.includes(file) && this.#parts.get(file)?.links;
+      const data = links ? await linkedData(links) : { base64: await readRange(file, 0, file.size) };
+      return { id: String(i + 1), filename: file.name, media_type: file.type || PIECE_TYPE, data };
+    }));
+    return { body: this.#draft.body, attachments };
   }
 
   /**
    * Posts the parts that the relay has not confirmed, and prepares the next one meanwhile. It returns the first failure.
-   * @param {Draft} draft
    * @param {Attempt} attempt
+   * @returns {Promise<Outcome | undefined>}
    */
-  async #sendParts(draft, attempt) {
-    const flight = new Flight({ ...attempt, onProgress: (bytes) => attempt.onProgress((this.#confirmedBytes(draft) + bytes) / bytesOf(draft.files)) });
+  async #sendParts(attempt) {
+    const flight = new Flight({ ...attempt, onProgress: (bytes) => attempt.onProgress((this.#confirmedBytes() + bytes) / bytesOf(this.#draft.files)) });
     try {
-      for await (const { part, upload } of this.#unconfirmedParts(draft)) {
+      for await (const { part, upload } of this.#unconfirmedParts()) {
         await this.#compressor.compress(part, () => flight.isIdle);
         await flight.awaitRoom();
         if (flight.failure) break;
-        const guards = this.#guardsOf(draft);
-        flight.begin(part.bytes, (own, turn) => this.#post(part, own, { ...guards, turn }), ({ receipt }) => this.#confirm(upload, receipt));
+        flight.begin(part.bytes, (own, turn) => this.#post(part, own, { turn }), ({ receipt }) => this.#confirm(upload, receipt));
       }
     } finally {
       await flight.end();
     }
-    return flight.failure;
+    return flight.failure && { ...flight.failure, result: 'refused', isOverProxyLimit: false }; // no shape has smaller parts
   }
 
-  /**
-   * Yields the parts that the relay has not confirmed, and seals each only when it is asked for.
-   * @param {Draft} draft
-   */
-  async *#unconfirmedParts({ files }) {
-    for (const file of files) {
+  /** Yields the parts that the relay has not confirmed, and seals each only when it is asked for. */
+  async *#unconfirmedParts() {
+    for (const file of this.#linked) {
       const parts = this.#parts.get(file) ?? new Parts(file, this.#offer);
       this.#parts.set(file, parts);
       const upload = this.#uploads.get(file) ?? { age: startClock(), confirmed: 0, unconfirmed: [] };
@@ -287,76 +336,15 @@ class Transfer {
     upload.confirmed++;
   }
 
-  /** @param {Draft} draft */
-  #linkedContent(draft) {
-    return contentOf(draft, (file) => this.#parts.get(file)?.links ?? []);
-  }
-
-  /**
-   * Returns the header by which a reader that also gets the draft in one envelope shows it once.
-   * @param {Draft} draft
-   */
-  #marksOf(draft) {
-    return this.#whole && isSameDraft(this.#whole.draft, draft) ? { holdmail_repeats: this.#whole.digest } : {};
-  }
-
-  /**
-   * Returns the guards for the next envelope of a draft in parts.
-   * @param {Draft} draft
-   */
-  #guardsOf(draft) {
-    return { isTooLate: () => this.isStale(draft), receipts: this.#receipts };
-  }
-
   /**
    * @param {Payload} payload
    * @param {Attempt} attempt
-   * @param {Omit<Guards, 'isLarge'>} guards
+   * @param {Pick<Guards, 'avoidsDoubt' | 'turn'>} guards
    */
   #post(payload, attempt, guards) {
     const isLarge = capacityOf(payload.envelope.length, this.#offer) > PART_CAPACITY;
     const deposit = (/** @type {Try} */ thisTry) => isLarge ? this.#compressor.depositLarge(payload, thisTry) : this.#compressor.deposit(payload, thisTry);
-    return depositPatiently(deposit, attempt, { ...guards, isLarge });
-  }
-
-  /**
-   * Returns the last letter if it has this content, and otherwise a new one.
-   * @param {Draft} draft
-   * @param {Content} content
-   * @param {object} [marks]
-   * @returns {Promise<Letter>}
-   */
-  async #letterFor(draft, content, marks) {
-    const digest = await digestOf(toJSON(content));
-    if (this.#letter?.digest === digest) return this.#letter;
-    const sealing = await newSealing(this.#offer);
-    if (this.#whole && isSameDraft(this.#whole.draft, draft)) sealing.id = this.#whole.id; // it proves that both have one sender
-    return { draft, id: sealing.id, digest, envelope: await seal(content, this.#offer, marks, sealing), mayHaveArrived: false };
-  }
-
-  /**
-   * @param {Letter} letter
-   * @param {Attempt} attempt
-   * @param {Omit<Guards, 'isLarge'>} guards
-   */
-  async #postLetter(letter, attempt, guards) {
-    if (letter !== this.#letter) this.#dropLetter();
-    this.#letter = letter;
-    const outcome = await this.#post({ envelope: letter.envelope }, attempt, { ...guards, avoidsDoubt: !letter.mayHaveArrived });
-    letter.mayHaveArrived ||= outcome.result !== 'refused';
-    this.anyMayHaveArrived ||= letter.mayHaveArrived;
-    return outcome;
-  }
-
-  /** Forgets the last letter. If it may have arrived, its parts go with it, because a part belongs to one letter. */
-  #dropLetter() {
-    if (this.mayHaveArrived) this.#dropParts();
-    this.#letter = undefined;
-  }
-
-  #dropParts() {
-    this.#parts = new WeakMap();
-    this.#beginAgain();
+    return depositPatiently(deposit, attempt, { ...guards, isLarge, isTooLate: () => this.isStale, receipts: this.#receipts });
   }
 
   /** Forgets what the relay has confirmed. */
@@ -365,28 +353,12 @@ class Transfer {
     this.#receipts = [];
   }
 
-  /** @param {Draft} draft */
-  #confirmedBytes({ files }) {
+  #confirmedBytes(files = this.#linked) {
     return files.reduce((sum, file) => sum + Math.min(file.size, PART_BYTES * (this.#uploads.get(file)?.confirmed ?? 0)), 0);
   }
 
-  /** @param {Draft} draft */
-  #ageOf({ files }) {
-    return Math.max(0, ...files.map((file) => this.#uploads.get(file)?.age() ?? 0));
+  /** The milliseconds since the oldest part. */
+  get #age() {
+    return Math.max(0, ...this.#linked.map((file) => this.#uploads.get(file)?.age() ?? 0));
   }
-}
-
-/**
- * Returns the content of a letter. A file is inline if it is empty, or if linksOf returns nothing for it.
- * @param {Draft} draft
- * @param {(file: File) => string[] | undefined} linksOf
- * @returns {Promise<Content>}
- */
-async function contentOf({ body, files }, linksOf) {
-  const attachments = await Promise.all(files.map(async (file, i) => {
-    const links = file.size > 0 && linksOf(file);
-    const data = links ? await linkedData(links) : { base64: await readRange(file, 0, file.size) };
-    return { id: String(i + 1), filename: file.name, media_type: file.type || 'application/octet-stream', data };
-  }));
-  return { body, attachments };
 }
