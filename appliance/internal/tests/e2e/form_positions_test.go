@@ -35,7 +35,7 @@ func checkFormPositions(t *testing.T, b *tab) {
 	s.after(1, s.loseReceipt)
 	b.click(t, "#send", "goes on where")
 	b.click(t, "#send", "Sent")
-	s.wantPosts(t, "mpp=ppppm")
+	s.wantPosts(t, "mpp=m") // only the video goes in parts
 	s.ann.readsFiles(t, "asked", plainPhoto, photo, plainVideo, []byte("e"), make([]byte, partBytes))
 	wantContent(t, files[0], photo)
 }
