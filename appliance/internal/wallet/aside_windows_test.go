@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 
@@ -13,7 +14,7 @@ import (
 
 func TestReplaceWaitsForASend(t *testing.T) {
 	mail := filepath.Join(t.TempDir(), "identity.mail")
-	slot, err := outbox.In(mail).Lock(outbox.ID([32]byte{1}))
+	slot, err := outbox.In(mail).Lock(uuid.NewV4().String())
 	if err != nil {
 		t.Fatal(err)
 	}

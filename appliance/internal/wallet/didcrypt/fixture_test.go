@@ -60,7 +60,7 @@ func letter(t testing.TB, from, to did.ID) []byte {
 // sealed returns an envelope with any header and content.
 func sealed(t testing.TB, content []byte, h header, sender *ecdh.PrivateKey, to person) []byte {
 	t.Helper()
-	envelope, _, err := new(buffers).encrypt(content, h, sender, to.Agreement, nil)
+	envelope, err := new(buffers).encrypt(content, h, sender, to.Agreement)
 	check(t, err)
 	return envelope
 }
@@ -94,7 +94,7 @@ func (p person) draft3(t testing.TB, content []byte, cipher string, to ...person
 	ephemeral := newPerson(t, "ephemeral").secret.Key
 	h := header{Type: MediaType, Algorithm: authcrypt, Cipher: cipher, SenderKeyID: p.secret.KeyID, Ephemeral: jwkOf(ephemeral.PublicKey())}
 	var e jwe
-	key, err := e.seal(h, content, nil)
+	key, err := e.seal(h, content)
 	check(t, err)
 	for _, r := range to {
 		shared, err := agree(exchange{ephemeral, r.Agreement[0].Key}, exchange{p.secret.Key, r.Agreement[0].Key})

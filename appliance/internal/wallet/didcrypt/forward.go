@@ -133,11 +133,10 @@ func (h hop) forward(envelope []byte, next string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	wrapped, _, err := anoncryptFor(Message{
+	return anoncryptFor(Message{
 		ID: uuid.NewV4().String(), Type: forwardType, To: []string{string(h.did)}, Body: body,
 		Attachments: []Attachment{{MediaType: MediaType, Content: envelope, JSON: true}}, // Veramo reads no base64 here
 	}, header{}, h.keys)
-	return wrapped, err
 }
 
 // forwardedTo returns the envelope in a forward whose next recipient is id. It returns nil for any other message,

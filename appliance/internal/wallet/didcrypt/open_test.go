@@ -79,7 +79,7 @@ func TestReaddressedEnvelopeIsNotProved(t *testing.T) {
 	h := ann.header()
 	h.Ephemeral = jwkOf(ephemeral.PublicKey())
 	var e jwe
-	key, err := e.seal(h, letter(t, ann.ID, ""), nil)
+	key, err := e.seal(h, letter(t, ann.ID, ""))
 	check(t, err)
 	shared, err := agree(exchange{ephemeral, bob.Agreement[0].Key}, exchange{ann.secret.Key, bob.Agreement[0].Key})
 	check(t, err)

@@ -17,22 +17,14 @@ func SealPart(file string, number, count int, piece []byte, to did.Party) ([]byt
 	const text = "Part %d of %d of %s. A current holdmail joins the parts by itself. Otherwise, save them all, and join them in order with cat."
 	m := Basic("", to.ID, fmt.Sprintf(text, number, count, file), time.Now())
 	m.Attachments = []Attachment{{ID: "1", Filename: fmt.Sprintf("%s.%03d", file, number), MediaType: "application/octet-stream", Content: piece}}
-	envelope, _, err := anoncryptFor(m, header{Part: []byte("true")}, to.Agreement)
-	return envelope, err
+	return anoncryptFor(m, header{Part: []byte("true")}, to.Agreement)
 }
 
 // rawType is the cty of a raw part, whose plaintext is the piece itself.
 const rawType = "application/octet-stream"
 
-// PartsKeyBytes is the length of the result of NewPartsKey.
-const PartsKeyBytes = 32
-
-// NewPartsKey returns a key for the raw parts of one message.
-func NewPartsKey() ContentKey { return random(PartsKeyBytes) }
-
 // RawSealer seals the parts of one message for a recipient whose reader takes raw parts.
 type RawSealer struct {
-	Key     ContentKey // from NewPartsKey
 	To      did.Party
 	buffers buffers
 }
@@ -43,8 +35,7 @@ func (s *RawSealer) Seal(piece []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	envelope, _, err := s.buffers.encrypt(piece, header{Algorithm: anoncrypt, Cipher: gcm, Content: rawType, Part: []byte("true")}, nil, keys, s.Key)
-	return envelope, err
+	return s.buffers.encrypt(piece, header{Algorithm: anoncrypt, Cipher: gcm, Content: rawType, Part: []byte("true")}, nil, keys)
 }
 
 func (h header) isOfRawPart() bool {

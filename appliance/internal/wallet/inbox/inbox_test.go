@@ -94,24 +94,6 @@ func TestAnAttachmentGetsAHarmlessName(t *testing.T) {
 	}
 }
 
-func TestAnUnsentEnvelopeIsKeptForADay(t *testing.T) {
-	in := inbox.Inbox(t.TempDir())
-	unsent := in.Unsent([32]byte{1})
-	if err := os.Mkdir(filepath.Dir(string(unsent)), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(string(unsent), []byte("x"), 0o600); err != nil || string(in.Unsent([32]byte{1}).Envelope()) != "x" {
-		t.Fatalf("the envelope is not kept: %v", err)
-	}
-	if err := os.Chtimes(string(unsent), time.Time{}, time.Now().Add(-25*time.Hour)); err != nil {
-		t.Fatal(err)
-	}
-	got := in.Unsent([32]byte{1}).Envelope()
-	if got != nil {
-		t.Errorf("after a day it has %q, want nothing", got)
-	}
-}
-
 func TestADeletedMessageKeepsItsNumberAndStaysAway(t *testing.T) {
 	in := inbox.Inbox(t.TempDir())
 	save(t, in, "a", "b")

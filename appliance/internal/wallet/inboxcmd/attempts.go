@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sending"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 )
@@ -165,8 +166,8 @@ func (s *server) report(a *attempt, state sent.State, err error) outcome {
 	if errors.Is(err, errInterrupted) {
 		err = errInterrupted // without the name of the file
 	}
-	result := outcome{state, plainCause(err.Error()), sending.LimitIn(err)}
-	if state == sent.Waiting {
+	result := outcome{state, plainCause(notice.Brief(err)), sending.LimitIn(err)}
+	if state != sent.NotSent {
 		cli.Warn("%v", err)
 		return result
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sending"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
@@ -35,7 +34,7 @@ func (s *server) queuedOf(letters []sending.Queued, contacts []address) []queued
 		if start == "" && len(l.Copy.Files) > 0 {
 			start = l.Copy.Files[0].Name
 		}
-		all = append(all, queued{l.Key, l.State, recipientName(l.Name, l.To), line(start, maxStart), l.NextTry, l.Until, plainCause(l.Cause),
+		all = append(all, queued{l.ID, l.State, recipientName(l.Name, l.To), line(start, maxStart), l.NextTry, l.Until, plainCause(l.Cause),
 			l.CanTry && !s.flags.Offline})
 	}
 	return all
@@ -56,11 +55,5 @@ func recipientName(name string, id did.ID) string {
 	return cmp.Or(displayname.Line(name), "the stranger "+hashName(id))
 }
 
-// terminalAdvice matches the clauses of an error that name a setting of somebody else's relay, or a command for which the
-// page has a button.
-var terminalAdvice = lazy.Regexp(`(, and|, or|;) [^,;]* can raise [^;]*| \((ARCHON|client)_[^)]*\)|;[^;]* holdmail outbox --cancel [^;]*`)
-
-// plainCause returns why an attempt has failed, for the page. The terminal gets the whole error.
-func plainCause(cause string) string {
-	return displayname.Text(shortened(terminalAdvice().ReplaceAllString(cause, ""), maxNoticeLength))
-}
+// plainCause returns why an attempt has failed, for the page. It may quote a relay.
+func plainCause(cause string) string { return displayname.Text(shortened(cause, maxNoticeLength)) }

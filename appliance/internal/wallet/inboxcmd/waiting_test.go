@@ -98,13 +98,13 @@ func TestARefusalNamesItsDraftAndTheLimitButNoSetting(t *testing.T) {
 	want(t, "token", o.awaitNotice("your message to ben was not sent: "+got.Reason).Token, token)
 }
 
-func TestACauseLosesTheAdviceForATerminal(t *testing.T) {
-	for cause, plain := range map[string]string{
-		"too large; files of up to 2.9 MB in total fit, and its operator can raise ARCHON_X; more": "too large; files of up to 2.9 MB in total fit; more",
-		"try smaller files, or the operator can raise ARCHON_X or client_y of nginx":               "try smaller files",
-		"a login page; to end its tries, run: holdmail outbox --cancel 12345678 --mail m":          "a login page",
-		"the relay at http://a_b_c cannot take it now (503: busy)":                                 "the relay at http://a_b_c cannot take it now (503: busy)",
-	} {
-		want(t, cause, plainCause(cause), plain)
+func TestALineNamesNoCommand(t *testing.T) {
+	t.Parallel()
+	first := newOwner(t)
+	first.meet("ben").status.Store(http.StatusForbidden)
+	first.send(draft{Contact: "ben", Text: "ok"})
+	await(t, "another attempt", func() bool { return !first.state("").Waiting[0].NextTry.IsZero() })
+	if cause := first.state("").Waiting[0].Cause; !strings.Contains(cause, "(403") || strings.Contains(cause, "holdmail") {
+		t.Errorf("the cause is %q, want the answer without a command", cause)
 	}
 }

@@ -36,7 +36,7 @@ func (s *server) senderOf(id string) (from contacts.Contact, l opening.Message, 
 	return from, l, err
 }
 
-// cancellation names a message by its copy. An id of the outbox could by now belong to a later message with the same text.
+// cancellation names a message by its copy.
 type cancellation struct {
 	ID string `json:"id"`
 	To did.ID `json:"to"`

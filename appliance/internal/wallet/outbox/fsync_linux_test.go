@@ -12,7 +12,7 @@ func TestSavingAndRemovingALetterAreSynced(t *testing.T) {
 		Name: "Save",
 		Want: []string{".*.new-*", "."},
 		Prepare: func(t *testing.T, folder string) func() error {
-			slot := lock(t, outbox.Outbox(folder), outbox.ID([32]byte{1}))
+			slot := lock(t, outbox.Outbox(folder), anID)
 			t.Cleanup(slot.Unlock)
 			return func() error { return slot.Save(outbox.Letter{State: outbox.Waiting}, []byte("mail")) }
 		},
@@ -20,7 +20,7 @@ func TestSavingAndRemovingALetterAreSynced(t *testing.T) {
 		Name: "Remove",
 		Want: []string{"."},
 		Prepare: func(t *testing.T, folder string) func() error {
-			slot := lock(t, outbox.Outbox(folder), outbox.ID([32]byte{1}))
+			slot := lock(t, outbox.Outbox(folder), anID)
 			t.Cleanup(slot.Unlock)
 			if err := slot.Save(outbox.Letter{State: outbox.Waiting}, []byte("mail")); err != nil {
 				t.Fatal(err)

@@ -14,7 +14,7 @@ import (
 // Windows renames no folder with an open file in it.
 
 func TestASlotDoesNotWriteIntoTheFolderOfTheNextIdentity(t *testing.T) {
-	mail, id := filepath.Join(t.TempDir(), "identity.mail"), outbox.ID([32]byte{1})
+	mail, id := filepath.Join(t.TempDir(), "identity.mail"), anID
 	box := outbox.In(mail)
 	slot := lock(t, box, id)
 	if err := os.Rename(mail, mail+"-old"); err != nil {

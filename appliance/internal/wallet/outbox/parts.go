@@ -15,14 +15,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
-	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/durable"
-)
-
-const (
-	partsSuffix = ".parts"
-	// stopSuffix makes the name of the lock that StopUpload holds.
-	stopSuffix = ".stop"
 )
 
 var (
@@ -41,9 +34,7 @@ type Upload struct {
 	Progress Progress `json:"progress,omitzero"`
 	// IsRaw means that only a reader that takes raw parts can open these.
 	IsRaw bool `json:"raw,omitzero"`
-	// Keys has the content keys of raw parts and of their letter, encrypted for the sender's identity if there is one.
-	Keys []byte `json:"keys,omitzero"`
-	// Start is where the first part begins in the file. Before it lie the parts that these have replaced.
+	// Start is where the first part begins in the file. Only release 13 has written parts after others.
 	Start int64 `json:"start,omitzero"`
 }
 
@@ -83,13 +74,8 @@ func (u *Upload) Size() int64 {
 	return u.offset(len(u.Parts))
 }
 
-// End returns where the last part ends in the file. It is 0 for a nil Upload.
-func (u *Upload) End() int64 {
-	if u == nil {
-		return 0
-	}
-	return u.Start + u.Size()
-}
+// HasBegun reports whether a relay has confirmed a part. It is false for a nil Upload.
+func (u *Upload) HasBegun() bool { return u != nil && len(u.Progress) > 0 }
 
 func (u *Upload) offset(part int) (sum int64) {
 	for _, p := range u.Parts[:part] {
@@ -119,43 +105,27 @@ func (u *Upload) isValid() bool {
 	return len(u.Parts) > 0 && u.Start >= 0 && !slices.ContainsFunc(u.Parts, func(p Part) bool { return p.Size <= 0 || p.Size > maxFile })
 }
 
-// HasRoomFor reports whether the disk is likely to take parts of so many bytes, with their headers and their letter.
-func (s *Slot) HasRoomFor(bytes int64) bool {
-	const rest = 8 << 20
-	free, isLimited, _ := boltfile.FreeAt(string(s.box)) // a disk that does not tell is tried
-	return !isLimited || free > bytes+rest
-}
-
-// SaveParts writes the parts of an upload from u.Start on, and holds one in memory at a time. It adds each to u.Parts once
-// Part can read it, before it takes the next. They are on the disk when it returns without an error, and are removed after
-// one. Unlock removes them unless a letter with them was saved.
+// SaveParts writes the parts of an upload, holds one in memory at a time, and adds each to u.Parts. They are on the disk
+// when it returns without an error, and are removed after one. Unlock removes them unless a letter with them was saved.
 func (s *Slot) SaveParts(u *Upload, envelopes iter.Seq2[[]byte, error]) (err error) {
 	if err := s.inPlace(); err != nil {
 		return err
 	}
-	path := s.box.path(s.id + partsSuffix)
-	f, err := owned.OpenFile(path, os.O_WRONLY)
+	f, err := owned.OpenFile(s.box.path(s.id+partsSuffix), os.O_WRONLY|os.O_TRUNC)
 	if err != nil {
 		return err
 	}
 	s.isChanged = true
 	defer func() {
-		switch err = cmp.Or(err, f.Close()); {
-		case err != nil && u.Start > 0:
-			os.Truncate(path, u.Start) // what stays goes with the letter
-		case err != nil:
+		if err = cmp.Or(err, f.Close()); err != nil {
 			s.box.removeParts(s.id) // Unlock tries again
 		}
 	}()
-	if err := f.Truncate(u.Start); err != nil {
-		return err
-	}
-	out := io.NewOffsetWriter(f, u.Start)
 	for envelope, err := range envelopes {
 		if err != nil {
 			return err
 		}
-		if _, err := out.Write(envelope); err != nil {
+		if _, err := f.Write(envelope); err != nil {
 			return err
 		}
 		sum := sha256.Sum256(envelope)
@@ -193,15 +163,6 @@ func (s *Slot) CheckParts() error {
 	return cmp.Or(s.inPlace(), ErrNoParts)
 }
 
-// SaveProgress changes only the progress of the letter in the slot, if that is in parts.
-func (s *Slot) SaveProgress(p Progress) error {
-	return s.Change(func(l *Letter) {
-		if l.Upload != nil {
-			l.Upload.Progress = p
-		}
-	})
-}
-
 // HasParts reports false if a letter is known to lack its file of parts.
 func (o Outbox) HasParts(id string) bool {
 	_, err := os.Lstat(o.path(id + partsSuffix))
@@ -220,25 +181,3 @@ func (o Outbox) StopUpload(id string) (end func()) {
 }
 
 func (o Outbox) removeParts(id string) error { return durable.Remove(o.path(id + partsSuffix)) }
-
-// RemoveStrayParts removes parts without a letter, unless a command holds their lock.
-func (o Outbox) RemoveStrayParts(id string) {
-	if !o.hasStrayParts(id) {
-		return
-	}
-	if slot, err := o.Lock(id); err == nil {
-		slot.Unlock()
-	}
-}
-
-// hasStrayParts reports false for a letter that cannot be read, because that may pass.
-func (o Outbox) hasStrayParts(id string) bool {
-	if !o.HasParts(id) {
-		return false
-	}
-	l, err := o.Letter(id)
-	if err != nil {
-		return errors.Is(err, fs.ErrNotExist)
-	}
-	return l.Upload == nil
-}

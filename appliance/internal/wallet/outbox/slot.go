@@ -5,16 +5,16 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"os"
+	"slices"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/filelock"
 )
-
-const lockSuffix = ".lock"
 
 // ErrBusy means that another command is at work on a letter.
 var ErrBusy = errors.New("another command is sending this message")
@@ -25,6 +25,7 @@ type Slot struct {
 	id        string
 	lock      *os.File
 	unpin     func()
+	sum       uint32 // for state.Of, from the last Load or Save
 	isChanged bool
 }
 
@@ -52,7 +53,7 @@ func (o Outbox) lock(id string) (*Slot, error) {
 		err = filelock.Try(lock, filelock.Exclusive)
 		s := &Slot{box: o, id: id, lock: lock}
 		if err == nil && s.inPlace() == nil {
-			durable.RemoveUnfinished(string(o), id) // what stays only takes room
+			durable.RemoveUnfinished(string(o), id, id+stateSuffix) // what stays only takes room
 			return s, nil
 		}
 		lock.Close()
@@ -76,11 +77,12 @@ func (s *Slot) inPlace() error {
 	return nil
 }
 
-// Unlock ends the use of the slot. It removes parts without a letter.
+// Unlock ends the use of the slot. It removes the files that its letter no longer needs.
 func (s *Slot) Unlock() {
 	if s.inPlace() == nil {
-		if s.box.hasStrayParts(s.id) {
-			s.box.removeParts(s.id) // RemoveLeftovers tries again
+		l, err := s.box.Letter(s.id)
+		for _, path := range s.box.leftovers(s.id, l, err) {
+			durable.Remove(path) // Find tries again
 		}
 		durable.Remove(s.lock.Name()) // one that stays is used again
 	}
@@ -89,7 +91,7 @@ func (s *Slot) Unlock() {
 }
 
 // UnlockUntilNextTry is like Unlock. It leaves the lock file of a letter that is unchanged, so that a try in
-// vain writes nothing to the disk. RemoveLeftovers removes that file.
+// vain writes nothing to the disk. IsBusy removes that file.
 func (s *Slot) UnlockUntilNextTry() {
 	if _, err := os.Lstat(s.box.path(s.id)); s.isChanged || err != nil {
 		s.Unlock()
@@ -99,65 +101,54 @@ func (s *Slot) UnlockUntilNextTry() {
 	s.unpin()
 }
 
-// Load returns the letter and its envelope. The error is fs.ErrNotExist if the slot is empty.
+// Load returns the letter as it counts without its send, and its envelope. The error is fs.ErrNotExist if the slot is empty.
 func (s *Slot) Load() (Letter, []byte, error) {
-	l, envelope, err := s.load()
-	return l.Unattended(), envelope, err
-}
-
-func (s *Slot) load() (Letter, []byte, error) {
-	l, err := s.box.Letter(s.id)
+	l, err := s.box.read(s.id)
 	if err != nil {
 		return Letter{}, nil, err
 	}
+	s.sum = l.sum
 	saved, err := os.ReadFile(s.box.path(s.id))
 	_, envelope, _ := bytes.Cut(saved, []byte("\n"))
-	return l, envelope, err
+	return l.Unattended(), envelope, err
 }
 
 // Save puts a letter into the slot. It is on the disk when Save returns nil.
 func (s *Slot) Save(l Letter, envelope []byte) error {
-	err := s.save(l, envelope)
-	if durable.IsFull(err) && l.State == Sent && s.box.removeParts(s.id) == nil {
-		return s.save(l, envelope)
-	}
-	return err
-}
-
-func (s *Slot) save(l Letter, envelope []byte) error {
-	content := stored{Letter: l}
-	if l.Upload != nil {
-		content.To, content.Recipient = "", l.To
-	}
-	line, err := json.Marshal(content)
+	line, err := json.Marshal(l)
 	if err != nil {
 		return err
 	}
-	if len(line)+len(envelope) >= maxFile {
+	line = append(line, '\n')
+	if len(line)+len(envelope) > maxFile {
 		return errors.New("the message is larger than 64 MiB")
 	}
+	if err := s.replace(s.id, slices.Concat(line, envelope)); err != nil {
+		return err
+	}
+	s.sum = crc32.ChecksumIEEE(line)
+	return nil
+}
+
+// Update is like Save for the record and the progress of the letter that was last loaded or saved. It writes no envelope.
+func (s *Slot) Update(l Letter) error {
+	latest := state{Record: l.Record, Of: s.sum}
+	if l.Upload != nil {
+		latest.Progress = l.Upload.Progress
+	}
+	text, err := json.Marshal(latest)
+	if err != nil {
+		return err
+	}
+	return s.replace(s.id+stateSuffix, text)
+}
+
+func (s *Slot) replace(name string, content []byte) error {
 	if err := s.inPlace(); err != nil {
 		return err
 	}
-	setTime := func(path string) error {
-		os.Chtimes(path, l.Since, l.Since) // if that fails, the file has the time at which it was saved
-		return nil
-	}
-	if err := owned.ReplaceFileIf(s.box.path(s.id), bytes.Join([][]byte{line, envelope}, []byte("\n")), setTime); err != nil {
-		return err
-	}
 	s.isChanged = true
-	return setTime(s.box.path(s.id)) // Windows may have set another when the file was closed
-}
-
-// Change saves the letter in the slot as edit leaves it, with the same envelope.
-func (s *Slot) Change(edit func(*Letter)) error {
-	l, envelope, err := s.load()
-	if err != nil {
-		return err
-	}
-	edit(&l)
-	return s.Save(l, envelope)
+	return owned.ReplaceFile(s.box.path(name), content)
 }
 
 // Remove empties the slot. A power cut does not bring the letter back.
@@ -170,17 +161,7 @@ func (s *Slot) Remove() error {
 	} else if err != nil {
 		return err
 	}
-	s.box.UnmarkFollowed(s.id)
 	return paths.SyncFolder(string(s.box))
-}
-
-// RemoveLeftovers removes the stale lock file of a letter, and any partial file that a killed command has left with it.
-// It does nothing while a command holds the lock.
-func (o Outbox) RemoveLeftovers(id string) {
-	if !o.IsBusy(id) && !paths.Exists(o.path(id)) {
-		o.UnmarkFollowed(id)
-	}
-	o.RemoveStrayParts(id)
 }
 
 // IsBusy reports whether a command holds the lock of a letter. It finds out by taking and releasing the lock, which also

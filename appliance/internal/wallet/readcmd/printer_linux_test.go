@@ -4,6 +4,7 @@ import (
 	"os"
 	"testing"
 	"time"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
@@ -47,7 +48,7 @@ func TestOnlyAReadAtATerminalRemindsOfAMessageThatWasGivenUp(t *testing.T) {
 	read := newReader(t).command(t, "--offline")
 	mail, err := read.Inbox()
 	must(t, err)
-	slot, err := outbox.In(string(mail)).Lock(outbox.ID([32]byte{1}))
+	slot, err := outbox.In(string(mail)).Lock(uuid.NewV4().String())
 	must(t, err)
 	must(t, slot.Save(outbox.Letter{State: outbox.GivenUp, Since: time.Now(), To: "did:x:bob"}, nil))
 	slot.Unlock()

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
@@ -58,7 +59,7 @@ func TestMailIsPrintedBeforeTheOutboxIsTried(t *testing.T) {
 	r := Read{JSON: true, MaxAnswer: 1 << 20}
 	_, r.Identity = wallettest.SavedIdentity(t, own.URL)
 	r.Mail = t.TempDir()
-	slot, err := outbox.In(r.Mail).Lock(outbox.ID([32]byte{1}))
+	slot, err := outbox.In(r.Mail).Lock(uuid.NewV4().String())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,7 +2,6 @@ package receiving
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -20,7 +19,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
@@ -110,7 +108,7 @@ func (r *reader) put(name string, envelope []byte) {
 func (r *reader) write(to did.ID, c sent.Copy, state sent.State) {
 	must(r.t, os.MkdirAll(r.mail(), 0o700))
 	folder := sent.In(r.mail())
-	slot := folder.Slot(outbox.ID(sha256.Sum256([]byte(c.Text))))
+	slot := folder.Slot(uuid.NewV4().String())
 	must(r.t, slot.Keep(c, r.Identity, to))
 	must(r.t, slot.Close(state))
 	all, err := folder.List(r.DID(), to)

@@ -11,13 +11,14 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 )
 
 // Queued describes a letter of the outbox for a page.
 type Queued struct {
-	Key     string     // names the letter in its present state; its id alone could by now belong to a later one with the same text
+	ID      string
 	State   sent.State // Unknown for a damaged letter
 	To      did.ID
 	Name    string    // of the contact when the letter was written, or ""
@@ -35,8 +36,8 @@ type Backlogs struct {
 	mu      sync.Mutex // guards the rest
 	letters watchedLetters
 	queues  map[string]queueState // by name
-	copies  map[string]sent.Copy  // by key
-	told    map[string]bool       // the keys of the sent letters that are no news
+	copies  map[string]sent.Copy  // by id
+	told    map[string]bool       // the ids of the sent letters that are no news
 }
 
 // queueState is what Follow knows of a queue.
@@ -79,7 +80,7 @@ func (b *Backlogs) end(name string, left queue, due time.Time) {
 	b.change(name, func(s *queueState) {
 		s.isTrying, s.due = false, due
 		if len(left) > 0 && checkPause(left[0].Letter, time.Now()) == nil {
-			s.cause, s.failed = left[0].cause.Error(), time.Now()
+			s.cause, s.failed = notice.Brief(left[0].cause), time.Now()
 		}
 	})
 }
@@ -95,8 +96,6 @@ func (b *Backlogs) change(name string, edit func(*queueState)) {
 	b.queues[name] = s
 }
 
-func (e entry) key() string { return fmt.Sprint(e.ID, "-", e.Since.UnixNano()) }
-
 // List returns the letters that wait or need their sender, oldest first. It leaves out the first attempt of a short send.
 func (b *Backlogs) List() (list []Queued) {
 	b.mu.Lock()
@@ -105,12 +104,12 @@ func (b *Backlogs) List() (list []Queued) {
 	for _, e := range b.letters.current() {
 		isSending := e.State == outbox.Started && !isInterrupted(e)
 		isDismissed := e.State == outbox.GivenUp && e.Dismissed
-		isOver := e.State == outbox.Sent || isDismissed || e.IsForgotten() || (isSending && e.Upload == nil)
+		isOver := e.State == outbox.Sent || e.State == outbox.Held || isDismissed || e.IsForgotten() || (isSending && !isLong(e.Letter))
 		if e.err == nil && isOver {
 			continue
 		}
 		q := b.describe(e, isSending)
-		copies[q.Key], list = q.Copy, append(list, q)
+		copies[q.ID], list = q.Copy, append(list, q)
 	}
 	b.copies = copies
 	return list
@@ -125,8 +124,8 @@ func (b *Backlogs) Sent() (list []Queued) {
 		if e.State != outbox.Sent {
 			continue
 		}
-		told[e.key()] = true
-		if b.told != nil && !b.told[e.key()] {
+		told[e.ID] = true
+		if b.told != nil && !b.told[e.ID] {
 			list = append(list, b.describe(e, false))
 		}
 	}
@@ -136,10 +135,10 @@ func (b *Backlogs) Sent() (list []Queued) {
 
 func (b *Backlogs) describe(e entry, isSending bool) Queued {
 	if e.err != nil {
-		return Queued{Key: e.key(), State: sent.Unknown, Cause: e.err.Error()}
+		return Queued{ID: e.ID, State: sent.Unknown, Cause: e.err.Error()}
 	}
-	q := Queued{Key: e.key(), State: sent.StateOf(e.Letter), To: e.To.Canonical(), Name: e.Name, Copy: b.copyOf(e), Until: e.Until(),
-		Cause: cmp.Or(e.Unattended().Reason, "its upload has not finished yet"), CanTry: e.IsViable() || e.IsRevivable()}
+	q := Queued{ID: e.ID, State: sent.StateOf(e.Letter), To: e.To.Canonical(), Name: e.Name, Copy: b.copyOf(e), Until: e.Until(),
+		Cause: cmp.Or(e.Unattended().Brief, e.Unattended().Reason, "its upload has not finished yet"), CanTry: (e.IsOpen() && !e.IsTooLate()) || e.IsRevivable()}
 	switch s := b.queues[e.queueName()]; {
 	case isSending, e.Upload != nil && e.box.IsSending(e.Letter):
 		q.State, q.Cause = sent.Sending, "an upload is under way"
@@ -168,7 +167,7 @@ func (s queueState) nextTry(l outbox.Letter, now time.Time) time.Time {
 
 // copyOf opens the copy of a letter, unless List has done so before.
 func (b *Backlogs) copyOf(e entry) sent.Copy {
-	c, ok := b.copies[e.key()]
+	c, ok := b.copies[e.ID]
 	if ok {
 		return c
 	}
@@ -178,11 +177,11 @@ func (b *Backlogs) copyOf(e entry) sent.Copy {
 	return c
 }
 
-func (b *Backlogs) find(key string) (entry, error) {
+func (b *Backlogs) find(id string) (entry, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	entries := b.letters.current()
-	i := slices.IndexFunc(entries, func(e entry) bool { return e.ID != "" && e.key() == key })
+	i := slices.IndexFunc(entries, func(e entry) bool { return e.ID != "" && e.ID == id })
 	if i < 0 {
 		return entry{}, errors.New("the message no longer waits in the outbox")
 	}
@@ -191,8 +190,8 @@ func (b *Backlogs) find(key string) (entry, error) {
 
 // TryNow makes Follow try a letter at once, after the older ones for its recipient. One that was given up or interrupted
 // waits again.
-func (b *Backlogs) TryNow(key string) error {
-	e, err := b.find(key)
+func (b *Backlogs) TryNow(id string) error {
+	e, err := b.find(id)
 	if err != nil {
 		return nil // it has left
 	}
@@ -210,8 +209,8 @@ func (b *Backlogs) TryNow(key string) error {
 }
 
 // Cancel is like Retrier.Cancel for one letter.
-func (b *Backlogs) Cancel(ctx context.Context, key string) error {
-	e, err := b.find(key)
+func (b *Backlogs) Cancel(ctx context.Context, id string) error {
+	e, err := b.find(id)
 	if err != nil {
 		return fmt.Errorf("it is too late to cancel: %w", err)
 	}
@@ -219,13 +218,13 @@ func (b *Backlogs) Cancel(ctx context.Context, key string) error {
 }
 
 // Dismiss makes List leave out a letter that is given up, also in later commands. The letter stays in the outbox.
-func (b *Backlogs) Dismiss(key string) error {
-	e, err := b.find(key)
+func (b *Backlogs) Dismiss(id string) error {
+	e, err := b.find(id)
 	if err != nil || e.State != outbox.GivenUp {
 		return nil // its warning has gone already
 	}
-	return withSlot(e, func(slot *outbox.Slot, l outbox.Letter, envelope []byte) error {
+	return withSlot(e, func(slot *outbox.Slot, l outbox.Letter, _ []byte) error {
 		l.Dismissed = true
-		return slot.Save(l, envelope)
+		return slot.Update(l)
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli"
@@ -20,70 +21,94 @@ const (
 	sendAsNew     = "to send the same text as a new message, run the command again; a send or reply with --again is never a repeat"
 )
 
-// conclude settles the letter after attempt t, updates the outbox, and returns the command's error.
-func (o *ownLetter) conclude(ctx context.Context, t try) error {
-	if o.isLeftToRetrier() || errors.Is(t.err, outbox.ErrCancelled) {
+// conclude settles the letter after its last try, updates the outbox, and returns the command's error.
+func (o *outgoing) conclude(ctx context.Context, t try) error {
+	if errors.Is(t.err, outbox.ErrCancelled) {
 		return t.err
 	}
-	hasWaited, isInParts := o.earlier.State == outbox.Waiting, o.letter.Upload != nil
-	t.bySend, t.interrupted, t.otherOptions = true, ctx.Err() != nil, hasWaited && !hasSameOptions(o.earlier, o.letter)
-	o.letter.Size = o.size()
-	o.letter = settle(o.letter, t, time.Now())
+	hasWaited := o.earlier.State == outbox.Waiting
+	t.bySend, t.interrupted, t.otherOptions = true, ctx.Err() != nil, hasWaited && !reflect.DeepEqual(o.earlier.Options, o.options)
+	next := settle(o.letter, t, time.Now())
+	isOver := next.State == outbox.GivenUp
 	switch {
-	case o.letter.State == outbox.Sent:
+	case next.State == outbox.Sent:
 		return o.confirm()
+	case isOver && (hasWaited || isLost(t.err)):
+		return o.giveUp(next, t.err)
 	case hasWaited:
-		return o.concludeRepeat(t)
-	case o.letter.State == outbox.Started && o.errSave != nil:
-		return fmt.Errorf("%w; the message may have arrived, so a repeat may show it twice: %v", t.err, o.errSave)
-	case o.letter.State == outbox.Started:
+		return o.stillWaiting(next, t)
+	case t.interrupted:
 		return o.concludeInterrupted(ctx, t.err)
-	case o.letter.State == outbox.GivenUp && isLost(t.err):
-		return o.giveUp(t.err)
-	case o.letter.State == outbox.GivenUp:
-		if o.earlier.State == "" {
-			o.forget()
-		} else {
-			o.holdBack() // after a failure, a later try meets the same refusal
-		}
-		o.endFirstTry(sent.Refused)
+	case isOver && o.earlier.State != "": // the user may mend the command
+		o.leaveAs(o.earlier.State)
 		return t.err
-	case o.noOutbox && isInParts && !o.isForgetful():
+	case isOver && o.letter.MayHaveArrived() && !o.flags.NoOutbox:
+		return o.giveUp(next, t.err)
+	case isOver:
+		o.leaveToRepeat(sent.Refused)
+		return t.err
+	case o.flags.NoOutbox && o.letter.Upload.HasBegun() && o.errSave == nil:
+		o.leaveAs(outbox.Started)
 		return fmt.Errorf("%w; the upload goes on only if you repeat the command %s", t.err, whenAgain(t.err))
-	case o.noOutbox:
-		o.endFirstTry(sent.NotSent)
+	case o.flags.NoOutbox:
+		o.leaveToRepeat(sent.NotSent)
 		return fmt.Errorf("%w; the message is not put into the outbox, so send it again %s", t.err, whenAgain(t.err))
 	}
-	isKept := o.errSave == nil && o.letter.Resumes
-	if o.save(); o.errSave != nil && !isKept {
-		o.endFirstTry(sent.NotSent)
-		return notKept(t.err, o.errSave)
+	return o.wait(next, t)
+}
+
+// leaveAs saves the letter in a state in which the outbox does not try it.
+func (o *outgoing) leaveAs(state outbox.State) error {
+	o.letter.State, o.letter.Resumes = state, false
+	return o.update()
+}
+
+// leaveToRepeat holds a letter that may have arrived, and removes any other.
+func (o *outgoing) leaveToRepeat(state sent.State) {
+	if o.letter.MayHaveArrived() {
+		o.leaveAs(outbox.Held) // the saved letter can be repeated too
+		o.entry().warnOfState(o.entry().copy().Close(sent.GivenUp))
+		return
 	}
-	o.unsent().Forget() // the file rarely exists, and expires if this fails
-	return o.waiting(t.err)
+	o.forget(state)
+}
+
+// wait leaves the letter to the outbox.
+func (o *outgoing) wait(next outbox.Letter, t try) error {
+	err := t.err
+	o.letter = next
+	errSave := o.makingRoom(o.update)
+	isKept := o.errSave == nil && next.Resumes
+	switch {
+	case errSave != nil && !isKept:
+		o.leaveToRepeat(sent.NotSent)
+		return fmt.Errorf("%w; send it again %s, because it cannot wait in the outbox: %v", err, whenAgain(err), errSave)
+	case t.doubtful:
+		return o.retrier.withCancelAdvice(o.waiting(err), o.entry())
+	}
+	return o.waiting(err)
 }
 
 // concludeInterrupted is conclude for a letter whose first send has got a signal. After Ctrl-C it goes only with a repeat.
-func (o *ownLetter) concludeInterrupted(ctx context.Context, err error) error {
-	if o.letter.Again || (o.letter.Resumes && cli.IsTerminated(ctx)) {
+func (o *outgoing) concludeInterrupted(ctx context.Context, err error) error {
+	saved := o.letter
+	switch {
+	case o.errSave != nil && !saved.MayHaveArrived():
+		o.forget(sent.NotSent)
+		return fmt.Errorf("%w; the message was not sent", err)
+	case o.errSave != nil:
+		return fmt.Errorf("%w; the message may have arrived, so a repeat may show it twice: %v", err, o.errSave)
+	case saved.Resumes && (o.flags.Again || cli.IsTerminated(ctx)):
 		return cli.Temporary(o.waiting(err))
 	}
-	if errSave := o.holdBack(); errSave != nil {
-		return cli.Temporary(o.retrier.withCancelAdvice(o.waiting(fmt.Errorf("%w, and that cannot be saved: %v", err, errSave)), o.at))
+	if errSave := o.leaveAs(saved.State); errSave != nil && saved.Resumes {
+		return cli.Temporary(o.retrier.withCancelAdvice(o.waiting(fmt.Errorf("%w, and that cannot be saved: %v", err, errSave)), o.entry()))
 	}
 	return fmt.Errorf("%w; the message may not have arrived: repeat the command to send it, and it is shown once", err)
 }
 
-// holdBack keeps the outbox from finishing the saved letter by itself.
-func (o *ownLetter) holdBack() error {
-	if !o.letter.Resumes || o.slot == nil {
-		return nil
-	}
-	return o.slot.Change(func(l *outbox.Letter) { l.Resumes = false })
-}
-
 // waiting adds to an error that the letter waits, and what sends it.
-func (o *ownLetter) waiting(err error) error {
+func (o *outgoing) waiting(err error) error {
 	if isLarge(o.letter) {
 		return fmt.Errorf("%w; the message and its files wait in the outbox for seven days; to go on with the upload, run: %s", err, o.retrier.sendCommand())
 	}
@@ -91,36 +116,43 @@ func (o *ownLetter) waiting(err error) error {
 }
 
 // giveUp saves that the letter is given up, and adds that to the error.
-func (o *ownLetter) giveUp(err error) error {
-	if !o.isForgetful() {
-		finish(o.slot, entry{Letter: o.letter, box: o.at.box, notify: o.Notify}, o.letter, o.envelope)
+func (o *outgoing) giveUp(end outbox.Letter, err error) error {
+	if o.letter = end; o.errSave == nil {
+		finish(o.slot, o.entry(), end)
+	} else {
+		o.forget(sent.GivenUp)
 	}
-	if isLost(err) {
+	switch {
+	case isLost(err):
 		return fmt.Errorf("the message is given up, because %w; repeat the command to send it anew", err)
+	case o.errSave != nil:
+		return fmt.Errorf("%w; an earlier post of the message may have arrived", err)
 	}
-	return fmt.Errorf("%w; the message is given up%s", err, o.retrier.revivalAdvice(o.letter))
+	return fmt.Errorf("%w; the message is given up, and may not have arrived%s", err, o.retrier.revivalAdvice(end))
 }
 
-// concludeRepeat is conclude for a failed repeat of a waiting letter. The repeat's options replace the saved ones only if
-// a first send with them would have been queued.
-func (o *ownLetter) concludeRepeat(t try) error {
-	if o.letter.State == outbox.GivenUp {
-		return o.giveUp(t.err)
+// stillWaiting is conclude for a failed repeat of a waiting letter. The repeat's options replace the saved ones only if a
+// first send with them would have been queued.
+func (o *outgoing) stillWaiting(next outbox.Letter, t try) error {
+	wouldFail := o.flags.NoOutbox || !cli.IsTemporary(t.err) || isUnfit(t.err)
+	if keepsOptions := t.otherOptions && wouldFail; !t.interrupted && !keepsOptions {
+		o.letter, o.letter.Options = next, o.options
+		o.update() // if saving fails, the letter still waits as it was
 	}
-	keepsOptions := t.otherOptions && (o.noOutbox || !cli.IsTemporary(t.err) || isUnfit(t.err))
-	if !t.interrupted && !keepsOptions && o.envelope != nil {
-		o.save() // if saving fails, the previously saved letter still waits
+	err := fmt.Errorf("%w; %s", t.err, stillWaits)
+	switch {
+	case t.doubtful:
+		return o.retrier.withCancelAdvice(err, o.entry())
+	case isLarge(o.letter):
+		return fmt.Errorf("%w; to go on with the upload, run: %s", err, o.retrier.sendCommand())
 	}
-	if isLarge(o.letter) {
-		return fmt.Errorf("%w; %s; to go on with the upload, run: %s", t.err, stillWaits, o.retrier.sendCommand())
-	}
-	return fmt.Errorf("%w; %s", t.err, stillWaits)
+	return err
 }
 
 // confirm tells the front that the letter was sent, and only then removes it from the outbox. If the front fails, a repeat
 // of the command still finds the envelope.
-func (o *ownLetter) confirm() error {
-	o.at.copy().End(sent.Sent) // Close reports a failure
+func (o *outgoing) confirm() error {
+	o.letter.State = outbox.Sent
 	warnOfLoopback(o.Sender, o.to.DID)
 	if err := o.Notify(notice.Notice{Kind: notice.Sent, Text: cmp.Or(o.to.Name, string(o.to.DID))}); err != nil {
 		return err
@@ -128,28 +160,19 @@ func (o *ownLetter) confirm() error {
 	if o.earlier.State != "" {
 		o.Notify.Warn("this was a retry of an earlier message, which the recipient sees only once: %s", sendAsNew)
 	}
-	if o.forget() {
-		o.at.warnOfState(o.at.copy().Close(sent.Sent))
-	}
+	o.forget(sent.Sent)
 	return nil
 }
 
-// forget removes the letter from the outbox, and reports whether it is gone.
-func (o *ownLetter) forget() bool {
-	o.unsent().Forget() // the file rarely exists, and expires if this fails
-	if o.slot == nil {
-		return true
+// forget records the last state of the letter in its copy, and removes it from the outbox.
+func (o *outgoing) forget(state sent.State) {
+	o.entry().warnOfState(o.entry().copy().Close(state))
+	if o.errSave != nil {
+		return
 	}
-	err := o.slot.Remove()
-	if err != nil {
+	if err := o.slot.Remove(); err != nil {
 		o.Notify.Warn("the message stays in the outbox, so the same text would count as a retry of it: %v", err)
 	}
-	return err == nil
-}
-
-// notKept adds to err that the letter could not be queued, and why, so the user must send it again.
-func notKept(err, why error) error {
-	return fmt.Errorf("%w; send it again %s, because it cannot wait in the outbox: %v", err, whenAgain(err), why)
 }
 
 // whenAgain says when an attempt that has failed with err may succeed.

@@ -9,83 +9,63 @@ import (
 // copy returns the place for the sender's copy of a letter.
 func (e entry) copy() sent.Slot { return sent.Beside(e.box).Slot(e.ID) }
 
-// dueCopy returns the sender's copy of the letter. It reports false if none is wanted, or if the send that this one
-// repeats already saved it.
-func (o *ownLetter) dueCopy() (c sent.Copy, isDue bool) {
-	if o.noCopy || o.noOutbox || o.options.Anonymous || o.earlier.State == outbox.Sent {
-		return c, false
+// saveWithCopy saves the letter, and the sender's copy with the same sync.
+func (o *outgoing) saveWithCopy(l *outbox.Letter, envelope []byte) error {
+	o.planForDeath(l)
+	if o.flags.NoOutbox && o.flags.Again {
+		return errForgetful
 	}
-	c = sent.Copy{Thread: o.draft.Thread, Text: o.draft.Text}
-	if o.isPacked {
-		c.ID = o.draft.id
-	} else if o.at.copy().HasCopy() {
-		return c, false
+	started := o.startCopy()
+	if o.slot == nil {
+		o.finishCopy(started)
+		return o.errSave
 	}
+	save := func() error { return o.slot.Save(*l, envelope) }
+	err := save()
+	if o.finishCopy(started); durable.IsFull(err) {
+		return o.makingRoom(save)
+	}
+	return err
+}
+
+// startCopy begins the sender's copy. It returns nil if none is wanted, or if the letter has one. A failure is only a warning.
+func (o *outgoing) startCopy() *sent.Unfinished {
+	isWanted := !o.flags.NoCopy && !o.flags.NoOutbox && !o.options.Anonymous
+	isRepeat := o.earlier.State != ""
+	if !isWanted || o.hasCopy || (isRepeat && o.entry().copy().HasCopy()) {
+		return nil
+	}
+	c := sent.Copy{ID: o.draft.id, Thread: o.draft.Thread, Text: o.draft.Text}
 	for _, f := range o.draft.files {
 		c.Files = append(c.Files, sent.File{Name: f.name, MediaType: f.mediaType, Bytes: int(f.size)})
 	}
-	return c, true
+	started, err := o.entry().copy().Start(c, o.Identity, o.to.DID)
+	o.noteCopy(err)
+	return started
 }
 
-// startCopy writes the copy before the letter is saved, so that one sync flushes both. keepCopy must follow.
-func (o *ownLetter) startCopy() {
-	if c, isDue := o.dueCopy(); isDue {
-		o.startedCopy = o.at.copy().Start(c, o.Identity, o.to.DID)
-	}
-}
-
-// keepCopy saves the sender's copy, if one is needed. A failure is only a warning.
-func (o *ownLetter) keepCopy() {
-	var err error
-	if o.startedCopy != nil {
-		err = o.startedCopy.Finish()
-		o.startedCopy = nil
-	} else if c, isDue := o.dueCopy(); isDue {
-		err = o.at.copy().Keep(c, o.Identity, o.to.DID)
-	} else {
-		return
-	}
-	if err != nil {
-		o.warnOfNoCopy(err)
-		return
-	}
-	o.hasCopied = true
-}
-
-// discardCopy undoes startCopy.
-func (o *ownLetter) discardCopy() {
-	if o.startedCopy != nil {
-		o.startedCopy.Discard()
-		o.startedCopy = nil
+func (o *outgoing) finishCopy(started *sent.Unfinished) {
+	if started != nil {
+		o.noteCopy(started.Finish())
 	}
 }
 
-// removeCopyIfFull removes the copy that this command has written, if the disk is too full for the letter itself. It reports
-// whether it has done so.
-func (o *ownLetter) removeCopyIfFull(err error) bool {
-	if !durable.IsFull(err) {
-		return false
+// noteCopy records whether the letter has its copy. After a failure, it makes no other.
+func (o *outgoing) noteCopy(err error) {
+	if o.hasCopy = err == nil; err != nil {
+		o.flags.NoCopy = true
+		o.Notify.Warn("no copy of this message is kept, so \"holdmail read NAME\" will lack it: %v", err)
 	}
-	if o.startedCopy != nil {
-		o.discardCopy() // keepCopy tries again, and warns if that fails
-		return true
-	}
-	if !o.hasCopied || o.at.copy().Remove() != nil {
-		return false
-	}
-	o.warnOfNoCopy(err)
-	return true
 }
 
-func (o *ownLetter) warnOfNoCopy(why error) {
-	o.Notify.Warn("no copy of this message is kept, so \"holdmail read NAME\" will lack it: %v", why)
-}
-
-// endFirstTry records the failure in the sender's copy, unless the letter is still open in the outbox.
-func (o *ownLetter) endFirstTry(state sent.State) {
-	if l, err := o.at.box.Letter(o.at.ID); err != nil || !l.IsOpen() {
-		o.at.warnOfState(o.at.copy().End(state))
+// makingRoom calls save. If the disk is full, it removes the copy that this command has written, and calls save again.
+func (o *outgoing) makingRoom(save func() error) error {
+	err := save()
+	if !durable.IsFull(err) || !o.hasCopy || o.entry().copy().Remove() != nil {
+		return err
 	}
+	o.noteCopy(err)
+	return save()
 }
 
 // removeLetter removes a letter from the outbox, and records its final state in the sender's copy.

@@ -180,11 +180,11 @@ func (c correspondence) header(ctx context.Context, folder string, to contacts.C
 }
 
 // addHeader adds a from_prior header if the recipient still needs to learn the sender's new address. A failure is only a warning.
-func (o *ownLetter) addHeader(ctx context.Context) {
+func (o *outgoing) addHeader(ctx context.Context) {
 	if o.options.Anonymous || o.draft.fromPrior != "" {
 		return
 	}
-	folder := filepath.Dir(string(o.at.box))
+	folder := filepath.Dir(string(o.box))
 	header, err := correspondence{o.Identity, []string{folder}, o.book}.header(ctx, folder, o.to)
 	if err != nil && ctx.Err() == nil {
 		o.Notify.Warn("checking whether the recipient knows your new address: %v", err)

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -67,8 +68,6 @@ type Draft struct {
 	id        string
 	written   time.Time // zero means now
 	fromPrior string    // optional; not part of the digest that detects a repeat
-	earlier   []byte    // an envelope of the draft that may have arrived, or nil
-	salt      string    // random with --again, so that the digest matches no earlier letter
 }
 
 // file is an attachment of a draft.
@@ -80,6 +79,7 @@ type file struct {
 	content   []byte
 	format    string
 	modified  time.Time // zero for none; not part of the digest that detects a repeat
+	isInline  bool      // it stays in the message although other files go in parts
 
 	// These are set once the file has been read.
 	mediaType string
@@ -112,20 +112,6 @@ func (d *Draft) Describe(format string, modified time.Time) {
 	f.format, f.modified = format, modified
 }
 
-const (
-	timeBytes     = 50 // at least what the time of one file adds to an envelope, also behind a mediator
-	maxTimesBytes = timeBytes * didcrypt.MaxAttachments
-)
-
-func (d Draft) countTimes() (count int64) {
-	for _, f := range d.files {
-		if !f.modified.IsZero() {
-			count++
-		}
-	}
-	return count
-}
-
 func (d Draft) removeTimes() {
 	for i := range d.files {
 		d.files[i].modified = time.Time{}
@@ -153,10 +139,10 @@ func (d Draft) fileBytes() (sum int64) {
 // isLarge reports whether the draft can only go in parts.
 func (d Draft) isLarge() bool { return d.Bytes() > MaxWholeBytes }
 
-// read takes the files into memory. Of a large draft it takes only the digests, if a repeat needs them or a file may change.
-func (d Draft) read(ctx context.Context, notify notice.Func) error {
+// read takes the files into memory. Of a large draft it takes only the digests, if a send can repeat it or a file may change.
+func (d Draft) read(ctx context.Context, notify notice.Func, isRepeatable bool) error {
+	needsDigests := isRepeatable || slices.ContainsFunc(d.files, func(f file) bool { return f.mayChange })
 	isKept := !d.isLarge()
-	needsDigests := d.salt == "" || slices.ContainsFunc(d.files, func(f file) bool { return f.mayChange })
 	if d.Bytes() > MaxDraftBytes || (!isKept && !needsDigests) {
 		return nil
 	}
@@ -164,28 +150,47 @@ func (d Draft) read(ctx context.Context, notify notice.Func) error {
 	defer task.End()
 	var done int64
 	for i := range d.files {
-		f := &d.files[i]
-		if f.open == nil {
-			continue
-		}
-		if isKept {
-			f.content = make([]byte, 0, f.size)
-		}
-		for piece, err := range f.pieces(ctx) {
-			if err != nil {
-				return err
-			}
-			if isKept {
-				f.content = append(f.content, piece...)
-			}
-			done += int64(len(piece))
+		err := d.files[i].read(ctx, isKept, func(bytes int) {
+			done += int64(bytes)
 			task.Move("reading", done)
-		}
-		if isKept {
-			f.open = nil
+		})
+		if err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// read reads a file that is not in memory, and calls moved with the size of each piece.
+func (f *file) read(ctx context.Context, isKept bool, moved func(int)) error {
+	if f.open == nil {
+		return nil
+	}
+	if isKept {
+		f.content = make([]byte, 0, f.size)
+	}
+	for piece, err := range f.pieces(ctx) {
+		if err != nil {
+			return err
+		}
+		if moved(len(piece)); isKept {
+			f.content = append(f.content, piece...)
+		}
+	}
+	if isKept {
+		f.open = nil
+	}
+	return nil
+}
+
+// inParts returns the number of parts for the files that are not inline, and the size of those files.
+func (d Draft) inParts() (count int, bytes int64) {
+	for _, f := range d.files {
+		if !f.isInline {
+			count, bytes = count+f.countParts(), bytes+f.size
+		}
+	}
+	return count, bytes
 }
 
 // countParts returns how many pieces the file has.
@@ -245,14 +250,14 @@ func (f *file) readPieces(ctx context.Context, yield func([]byte) bool) (err err
 }
 
 // message returns the draft as a message. from is "" for an anonymous one. Unless parts is nil, it links to them in place
-// of the files.
+// of the files that are not inline.
 func (d Draft) message(from, to did.ID, parts []outbox.Part) didcrypt.Message {
 	m := didcrypt.Basic(from, to, d.Text, cmp.Or(d.written, time.Now()))
 	m.ID, m.Thread, m.FromPrior = cmp.Or(d.id, m.ID), d.Thread, d.fromPrior
 	isInParts := parts != nil
 	for _, f := range d.files {
 		a := didcrypt.Attachment{Filename: f.name, MediaType: f.mediaType, Format: f.format, Modified: f.modified, Content: f.content}
-		for left := f.size; isInParts && left > 0; left -= partBytes {
+		for left := f.size; isInParts && !f.isInline && left > 0; left -= partBytes {
 			link := didcrypt.PartLink{Bytes: min(left, partBytes)}
 			copy(link.Digest[:], parts[0].Digest)
 			a.Content, a.Links, parts = nil, append(a.Links, link.String()), parts[1:]
@@ -273,39 +278,25 @@ func draftOf(m didcrypt.Message) Draft {
 	return d
 }
 
-// fingerprint is the part of a digest that comes from the draft and its labels. With it, a digest costs little however large the files are.
-type fingerprint struct {
-	text [sha256.Size]byte
-	rest []byte
-}
-
-// fingerprint must follow read.
-func (d Draft) fingerprint(labels outbox.Labels) fingerprint {
-	var rest []byte
-	for _, f := range d.files {
-		rest = fmt.Appendf(rest, " %q %x", f.name, f.sum)
-		if f.format != "" { // for a plain file, the digest must stay as earlier releases computed it
-			rest = fmt.Appendf(rest, " is %q", f.format)
-		}
-	}
-	if d.Thread != "" { // the same holds without a thread
-		rest = fmt.Appendf(rest, " in %q", d.Thread)
-	}
-	if labels != (outbox.Labels{}) { // and without labels
-		rest = fmt.Appendf(rest, " tag %q as %q", labels.Tag, labels.Persona)
-	}
-	return fingerprint{sha256.Sum256([]byte(d.Text)), append(rest, d.salt...)}
-}
-
-// digest hashes the draft, both parties and the recipient's keys. Equal digests identify a repeat.
-func (f fingerprint) digest(from did.ID, to did.Party) [sha256.Size]byte {
+// digest hashes the draft, its labels and both parties, with any keys of the recipient. It must follow read. Equal digests
+// identify a repeat, also of a letter of an earlier release.
+func (d Draft) digest(labels outbox.Labels, from did.ID, to did.Party) string {
 	h := sha256.New()
-	fmt.Fprintf(h, "%q %q %x", from, to.ID, f.text)
-	for _, k := range to.Agreement {
-		if k.Key != nil {
-			fmt.Fprintf(h, " %x", k.Key.Bytes())
+	fmt.Fprintf(h, "%q %q %x", from, to.ID, sha256.Sum256([]byte(d.Text)))
+	for _, key := range keysOf(to) {
+		fmt.Fprintf(h, " %x", key)
+	}
+	for _, f := range d.files {
+		fmt.Fprintf(h, " %q %x", f.name, f.sum)
+		if f.format != "" {
+			fmt.Fprintf(h, " is %q", f.format)
 		}
 	}
-	h.Write(f.rest)
-	return [sha256.Size]byte(h.Sum(nil))
+	if d.Thread != "" {
+		fmt.Fprintf(h, " in %q", d.Thread)
+	}
+	if labels != (outbox.Labels{}) {
+		fmt.Fprintf(h, " tag %q as %q", labels.Tag, labels.Persona)
+	}
+	return hex.EncodeToString(h.Sum(nil))
 }

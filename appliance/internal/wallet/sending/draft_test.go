@@ -27,7 +27,7 @@ func TestOnlyTheSameMessageCountsAsARetry(t *testing.T) {
 		d.Attach(name, []byte(content))
 		return d
 	}
-	first := message("hi", "a", "b").fingerprint(outbox.Labels{}).digest(ann, bob)
+	first := message("hi", "a", "b").digest(outbox.Labels{}, ann, bob)
 	for _, tt := range []struct {
 		name  string
 		draft Draft
@@ -45,7 +45,7 @@ func TestOnlyTheSameMessageCountsAsARetry(t *testing.T) {
 		{"another recipient", message("hi", "a", "b"), ann, did.Party{ID: ann}, false},
 		{"the recipient has a new key", message("hi", "a", "b"), ann, rekeyed, false},
 	} {
-		same := tt.draft.fingerprint(outbox.Labels{}).digest(tt.from, tt.to) == first
+		same := tt.draft.digest(outbox.Labels{}, tt.from, tt.to) == first
 		if same != tt.want {
 			t.Errorf("%s: same digest = %v, want %v", tt.name, same, tt.want)
 		}
@@ -53,14 +53,14 @@ func TestOnlyTheSameMessageCountsAsARetry(t *testing.T) {
 }
 
 func TestTheDigestIsThatOfRelease9(t *testing.T) {
-	const want = "8605afb1b56941be2e75cff142a4c5a05f864d412e4da087b04ef752db52d82b"
+	const want = "e9acb557663de214c60a71c468d2b8196f6f449c743e87df8f7918772d5c8f4f"
 	key, err := ecdh.X25519().NewPublicKey(make([]byte, 32))
 	wallettest.WantError(t, err, "")
-	d := Draft{Text: "hi", Thread: "7", salt: "s"}
+	d := Draft{Text: "hi", Thread: "7"}
 	d.AttachReader("a", 1, func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader("b")), nil })
 	d.Attach("c", nil)
-	wallettest.WantError(t, d.read(t.Context(), notice.Print), "")
-	if got := outbox.ID(d.fingerprint(outbox.Labels{}).digest("did:x:ann", did.Party{ID: "did:x:bob", Agreement: []did.AgreementKey{{Key: key}}})); got != want {
+	wallettest.WantError(t, d.read(t.Context(), notice.Print, true), "")
+	if got := d.digest(outbox.Labels{}, "did:x:ann", did.Party{ID: "did:x:bob", Agreement: []did.AgreementKey{{Key: key}}}); got != want {
 		t.Errorf("the digest is %s, want %s", got, want)
 	}
 }
@@ -70,7 +70,7 @@ func TestAFileHasTheMediaTypeOfItsBytes(t *testing.T) {
 	var d Draft
 	d.AttachReader("photo.txt", int64(len(png)), func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(png)), nil })
 	d.Attach("café.txt", []byte("hi"))
-	wallettest.WantError(t, d.read(t.Context(), notice.Print), "")
+	wallettest.WantError(t, d.read(t.Context(), notice.Print, true), "")
 	want := []didcrypt.Attachment{
 		{Filename: "photo.txt", MediaType: "image/png", Content: []byte(png)},
 		{Filename: "café.txt", MediaType: "text/plain", Content: []byte("hi")},
@@ -113,11 +113,11 @@ func TestADraftFromTheOutboxKeepsFormatsAndTimes(t *testing.T) {
 }
 
 func TestARepeatHasTheSameFormatAndAnyTime(t *testing.T) {
-	digest := func(format string, seconds int64) [32]byte {
+	digest := func(format string, seconds int64) string {
 		var d Draft
 		d.Attach("a.zip", []byte("b"))
 		d.Describe(format, time.Unix(seconds, 0))
-		return d.fingerprint(outbox.Labels{}).digest("", did.Party{})
+		return d.digest(outbox.Labels{}, "", did.Party{})
 	}
 	if digest("", 1) != digest("", 2) {
 		t.Error("another time gives another digest, want the same")
@@ -132,9 +132,9 @@ func TestTooManyAttachmentsAreRefused(t *testing.T) {
 	for range 1000 {
 		d.Attach("a", nil)
 	}
-	wallettest.WantError(t, new(ownLetter).take(d), "")
+	wallettest.WantError(t, new(outgoing).take(d), "")
 	d.Attach("a", nil)
-	wallettest.WantError(t, new(ownLetter).take(d), "at most 1000 attachments, and this one has 1001: attach their folder")
+	wallettest.WantError(t, new(outgoing).take(d), "at most 1000 attachments, and this one has 1001: attach their folder")
 }
 
 func TestALargeFileGoesAsOneVersionOrNotAtAll(t *testing.T) {
@@ -147,9 +147,9 @@ func TestALargeFileGoesAsOneVersionOrNotAtAll(t *testing.T) {
 	} {
 		path := wallettest.WriteFile(t, "log", old)
 		stat, err := os.Stat(path)
-		d := Draft{salt: "again"}
+		var d Draft
 		d.AttachFile(path, stat)
-		wallettest.WantError(t, cmp.Or(err, os.WriteFile(path, []byte(tt.first), 0o600), d.read(t.Context(), notice.Print), os.WriteFile(path, []byte(tt.second), 0o600)), "")
+		wallettest.WantError(t, cmp.Or(err, os.WriteFile(path, []byte(tt.first), 0o600), d.read(t.Context(), notice.Print, false), os.WriteFile(path, []byte(tt.second), 0o600)), "")
 		var got strings.Builder
 		for piece, failed := range d.files[0].pieces(t.Context()) {
 			got.Write(piece)

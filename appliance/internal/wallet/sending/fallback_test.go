@@ -2,13 +2,20 @@ package sending
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/base/times"
+	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
 
@@ -74,3 +81,43 @@ func TestEachRoundOfFollowWaitsOnceForASilentRelay(t *testing.T) {
 	penPals{theirs: pi}.wantPosts(t, 1, 1)
 	p.wantPosts(t, 1, 1, 2, 3)
 }
+
+func TestEachRoundTriesTheRelaysThatMayAnswer(t *testing.T) {
+	down, refused := cli.Temporary(errors.New("down")), errors.New("refused")
+	busy := func(d time.Duration) error { return cli.Temporary(busyError{transport.Failure{Wait: d}}) }
+	for _, tt := range []struct {
+		name string
+		a, b error
+		want string // the relay and the second of each call
+	}{
+		{"the first works", nil, down, "a0"},
+		{"the second works", down, nil, "a0 b0"},
+		{"both are down", down, down, "a0 b0 a1 b1 a3 b3 a7 b7"},
+		{"one refuses", refused, down, "a0 b0 b1 b3 b7"},
+		{"one needs Tor", cli.Temporary(cli.ErrNoTor), down, "a0 b0 b1 b3 b7"},
+		{"one asks for a pause", busy(3 * time.Second), down, "a0 b0 b1 a3 b3 a7 b7"},
+		{"both ask for a pause", busy(time.Hour), busy(6 * time.Second), "a0 b0 b6"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			start, p := time.Now(), parcel{party: did.Party{Routes: []did.Route{{URI: "a"}, {URI: "b"}}}}
+			p.Until, p.Pause = start.Add(10*time.Second), func(ctx context.Context, d time.Duration, _ error) error { return times.Sleep(ctx, d) }
+			var got []string
+			err := p.Retry(t.Context(), func() (time.Duration, error) {
+				round := p.overRoutes(t.Context(), func(r *relay) try {
+					got = append(got, fmt.Sprint(r.URI, time.Since(start).Seconds()))
+					return timed(func() error { return map[string]error{"a": tt.a, "b": tt.b}[r.URI] })
+				})
+				return round.wait, round.err
+			})
+			if strings.Join(got, " ") != tt.want || (err == nil) != (tt.a == nil || tt.b == nil) {
+				t.Errorf("%s: %v after the calls %v, want %s", tt.name, err, got, tt.want)
+			}
+		})
+	}
+}
+
+type busyError struct{ transport.Failure }
+
+func (b busyError) Error() string { return "busy" }
+
+func (b busyError) Unwrap() error { return b.Failure }

@@ -43,8 +43,10 @@ type partPost struct {
 	err     error
 }
 
-// outboxError is the failure of a post whose part cannot be read.
+// outboxError means that parts cannot be saved, or read.
 type outboxError struct{ error }
+
+func (o outboxError) Unwrap() error { return o.error }
 
 // hasEnded reports whether the results are set.
 func (p *partPost) hasEnded() bool {

@@ -2,8 +2,6 @@ package sending
 
 import (
 	"bytes"
-	"context"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -82,43 +80,14 @@ func TestEachReceiptIsShownByALaterPost(t *testing.T) {
 	}
 }
 
-// waitingReader reads zeros once a channel is closed.
-type waitingReader struct{ until <-chan struct{} }
-
-func (r waitingReader) Read(b []byte) (int, error) {
-	<-r.until
-	clear(b)
-	return len(b), nil
-}
-
-func TestTheFirstPartsGoWhileTheOthersAreEncrypted(t *testing.T) {
-	const size = MaxWholeBytes + 1
-	u, posted := newUploadingAtOnce(t, 1), make(chan struct{})
-	u.Again = true // the file is read only once
-	var posts atomic.Int32
-	u.answerWith(func(q request) answer {
-		if q.kind == 'p' && posts.Add(1) == 3 {
-			close(posted)
-		}
-		return answer{}
-	})
-	var d, want Draft
-	want.Attach("a", make([]byte, size))
-	d.AttachReader("a", size, func() (io.ReadCloser, error) {
-		return io.NopCloser(io.LimitReader(io.MultiReader(bytes.NewReader(make([]byte, 3*partBytes)), waitingReader{posted}), size)), nil
-	})
-	wallettest.WantError(t, u.send(t, d), "")
-	u.want(t, "g"+strings.Repeat("p", 33)+"l", want)
-}
-
-func TestARefusalDuringTheHeadStartIsNotRepeated(t *testing.T) {
+func TestARefusalOfTheFirstPartIsNotRepeated(t *testing.T) {
 	u := newUploadingAtOnce(t, 1)
 	u.answerAll(mailboxFull, 'p')
 	wallettest.WantTemporary(t, u.send(t, draftWith("look", photoBytes)), true)
 	u.want(t, "gp")
 }
 
-func TestPartsHaveNoHeadStartBeforeAnOlderMessage(t *testing.T) {
+func TestPartsFollowAnOlderMessage(t *testing.T) {
 	u, older, photo := newUploading(t, 1), draftWith("first", 1), draftWith("look", photoBytes)
 	u.answerAll(relayOff)
 	wallettest.WantTemporary(t, u.send(t, older), true)
@@ -143,15 +112,8 @@ func TestPartsAreRawAndCompressedOnlyIfTheOfferSaysSo(t *testing.T) {
 
 func TestRawPartsHaveMoreRoom(t *testing.T) {
 	u := newUploading(t, 1)
-	u.offer = rawOffer
-	wallettest.WantError(t, u.send(t, unreadOnce(t, 196e6)), "the limit is 195.9 MB")
-}
-
-// unreadOnce is unread for a send that needs no digest.
-func unreadOnce(t *testing.T, size int64) Draft {
-	d := unread(t, "", size)
-	d.salt = "again"
-	return d
+	u.offer, u.Again = rawOffer, true // it needs no digest
+	wallettest.WantError(t, u.send(t, unread(t, "", 196e6)), "the limit is 195.9 MB")
 }
 
 func TestACompressedBodyThatIsRefusedGoesPlain(t *testing.T) {
@@ -171,34 +133,15 @@ func TestACompressedBodyThatIsRefusedGoesPlain(t *testing.T) {
 	}
 }
 
-func TestRawPartsAreEncryptedAnewForAnOlderReader(t *testing.T) {
-	u, d := newUploading(t, 1), draftWith("look", 0, photoBytes, 1)
+func TestRawPartsWaitForTheirReaderAndHoldUpNoOtherMessage(t *testing.T) {
+	u, d, other := newUploading(t, 1), draftWith("look", photoBytes), draftWith("other", photoBytes)
 	u.offer = rawOffer
 	u.leaveUpload(t, d, 2)
-	u.change(func() { u.offer = `{"uploadLimit":5242880,"room":5e6}` }) // too little room for the larger form
-	wallettest.WantError(t, u.sendWaiting(t), "still wait")
-	u.want(t, "g")
-
 	u.change(func() { u.offer = roomyOffer })
-	u.breakAfter(2+3, relayOff)
-	u.read(t)
-	u.answerAll(answer{})
-	wallettest.WantError(t, u.sendWaiting(t), "")
-	if slices.ContainsFunc(u.wantWhole(t, d), func(q request) bool { return q.isRaw }) {
-		t.Error("the relay has got a raw part that it no longer announces")
-	}
-	u.wantFiles(t, "")
-}
-
-func TestWithoutAnIdentityRawPartsWaitForTheirReader(t *testing.T) {
-	t.Setenv("HOME", t.TempDir())
-	u, d := newUploading(t, 1), draftWith("look", photoBytes)
-	u.offer, u.Identity, u.Anonymous = rawOffer, "", true
-	u.leaveUpload(t, d, 2)
-	u.change(func() { u.offer = roomyOffer })
-	said, _ := command(t, func(ctx context.Context) error { return u.retrier().SendWaiting(ctx) })
-	wallettest.WantSaid(t, said, "send it again")
+	wallettest.WantSaid(t, u.read(t), "it goes once they run holdmail read")
+	wallettest.WantError(t, u.send(t, other), "")
+	u.want(t, "g"+"ggppppppl", other)
 	u.change(func() { u.offer = rawOffer })
 	wallettest.WantError(t, u.sendWaiting(t), "")
-	u.want(t, "g"+"gppppl", d)
+	u.want(t, "gppppl", d)
 }

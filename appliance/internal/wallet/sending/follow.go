@@ -161,7 +161,7 @@ func (w *watchedLetters) current() []entry {
 		files = append(files, string(box))
 	}
 	for _, e := range w.entries {
-		files = append(files, e.box.File(e.ID))
+		files = append(files, e.box.Files(e.ID)...)
 	}
 	if w.files.Changed(files...) || slices.ContainsFunc(w.entries, entry.isUnread) {
 		w.entries = w.retrier.entries()
@@ -178,7 +178,7 @@ func (e entry) isUnread() bool {
 // removeLocks removes the lock files that the attempts have left.
 func (w *watchedLetters) removeLocks() {
 	for _, e := range w.entries {
-		e.box.RemoveLeftovers(e.ID)
+		e.box.IsBusy(e.ID)
 	}
 }
 

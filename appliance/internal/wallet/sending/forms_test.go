@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -44,20 +45,18 @@ var (
 // request is what a formRelay is asked: 'g' for the form, 'p' to store a part, 'l' a letter with links, 'w' a message with
 // its files inside, 't' a text, and 'e' an empty body.
 type request struct {
-	kind    byte
-	digest  [sha256.Size]byte
-	repeats [sha256.Size]byte // the digest of an earlier envelope that it names
-	isRaw   bool              // it is a raw part
+	kind   byte
+	digest [sha256.Size]byte
+	isRaw  bool // it is a raw part
 	*http.Request
 }
 
 // arrival is a message that a formRelay has stored.
 type arrival struct {
 	didcrypt.Opened
-	text    string
-	digest  [sha256.Size]byte
-	repeats [sha256.Size]byte
-	files   [][]byte // nil for one whose parts the relay lacks
+	text   string
+	digest [sha256.Size]byte
+	files  [][]byte // nil for one whose parts the relay lacks
 }
 
 // formRelay is a relay with a form, which opens what it stores.
@@ -113,7 +112,6 @@ func (f *formRelay) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	opened, _ := didcrypt.Open(envelope, wallet.SecretsOf(f.owner), did.ID.Party)
 	q, files := request{kind: 'w', digest: sha256.Sum256(envelope), Request: r}, opened.Message.Attachments
-	q.repeats, _ = didcrypt.Repeats(bytes.NewReader(envelope))
 	switch {
 	case r.Method == http.MethodGet:
 		q.kind = 'g'
@@ -160,7 +158,7 @@ func (f *formRelay) store(q request, opened didcrypt.Opened) {
 		f.parts[q.digest] = opened.Message.Attachments[0].Content
 		return
 	}
-	m := arrival{Opened: opened, digest: q.digest, repeats: q.repeats}
+	m := arrival{Opened: opened, digest: q.digest}
 	m.text, _ = opened.Message.Text()
 	for _, a := range opened.Message.Attachments {
 		content := append([]byte{}, a.Content...)
@@ -321,27 +319,54 @@ func (u uploading) read(t *testing.T) string {
 	return said
 }
 
-// edit changes the saved letters that are open.
-func (u uploading) edit(t *testing.T, change func(*outbox.Letter)) {
+// lettersIn returns the letters in the outbox of a mail folder, in their order.
+func lettersIn(t *testing.T, mail string) (letters []outbox.Letter) {
 	t.Helper()
-	for _, e := range u.retrier().entries() {
-		if !e.IsOpen() {
-			continue
+	ids, err := outbox.In(mail).IDs()
+	wallettest.WantError(t, err, "")
+	for _, id := range ids {
+		if l, err := outbox.In(mail).Letter(id); err == nil {
+			letters = append(letters, l)
 		}
-		slot, err := e.box.Lock(e.ID)
+	}
+	slices.SortFunc(letters, func(a, b outbox.Letter) int { return cmp.Compare(a.Place, b.Place) })
+	return letters
+}
+
+func (u uploading) letters(t *testing.T) []outbox.Letter { return lettersIn(t, u.Mail) }
+
+// editAll changes the records of the letters in a mail folder.
+func editAll(t *testing.T, mail string, change func(*outbox.Letter)) {
+	t.Helper()
+	for _, l := range lettersIn(t, mail) {
+		slot, err := outbox.In(mail).Lock(l.ID)
 		wallettest.WantError(t, err, "")
-		wallettest.WantError(t, slot.Change(change), "")
+		_, envelope, err := slot.Load()
+		change(&l)
+		wallettest.WantError(t, cmp.Or(err, slot.Save(l, envelope), slot.Update(l)), "")
 		slot.Unlock()
 	}
 }
 
-// wantFiles fails the test unless the files in the outbox have these endings after their ids.
+// edit changes the saved letters that are open.
+func (u uploading) edit(t *testing.T, change func(*outbox.Letter)) {
+	t.Helper()
+	editAll(t, u.Mail, func(l *outbox.Letter) {
+		if l.IsOpen() {
+			change(l)
+		}
+	})
+}
+
+// wantFiles fails the test unless the files in the outbox have these endings after their ids. It ignores the state file of a letter.
 func (u uploading) wantFiles(t *testing.T, endings ...string) {
 	t.Helper()
 	files, _ := os.ReadDir(string(outbox.In(u.Mail)))
 	var got []string
 	for _, f := range files {
-		got = append(got, f.Name()[2*sha256.Size:])
+		if ending := filepath.Ext(f.Name()); ending != ".state" || len(endings) == 0 {
+			got = append(got, ending)
+		}
 	}
 	if !slices.Equal(got, endings) {
 		t.Errorf("the files of the outbox end with %q, want %q", got, endings)

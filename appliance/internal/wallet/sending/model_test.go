@@ -1,7 +1,6 @@
 package sending
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"io/fs"
@@ -61,7 +60,7 @@ type history struct {
 
 	mu        sync.Mutex                            // guards confirmed during a command
 	confirmed map[string]map[[sha256.Size]byte]bool // the parts that the sender knows each relay to have
-	letter    *identification                       // of what has arrived, until the message ends
+	arrived   *[sha256.Size]byte                    // the digest of the message, until that ends
 	isDamaged bool                                  // the letter may lose its content
 	isHarmed  bool                                  // the open letter may be given up
 }
@@ -80,13 +79,12 @@ func (h *history) drawTroubles() (troubles []trouble) {
 	return troubles
 }
 
-// open returns the letter if it may still be delivered.
-func (h *history) open() (e entry, isOpen bool) {
-	entries := h.retrier().entries()
-	if len(entries) == 0 {
-		return e, false
+// open returns the newest letter, and whether it may still be delivered.
+func (h *history) open() (l outbox.Letter, isOpen bool) {
+	if letters := h.letters(h.t); len(letters) > 0 {
+		l = letters[len(letters)-1]
 	}
-	return entries[0], entries[0].IsOpen()
+	return l, l.IsOpen()
 }
 
 // run runs a command, while a proxy refuses whole messages. It returns the command's error, and whether it was killed.
@@ -137,7 +135,7 @@ func (h *history) run(troubles []trouble, run func(context.Context) error) (isKi
 				isCancelled = true
 				e, _ := h.open()
 				cancelling.Go(func() { h.retrier().Cancel(h.t.Context(), []string{"all"}) })
-				for e.box.HasParts(e.ID) {
+				for outbox.In(h.Mail).HasParts(e.ID) {
 					time.Sleep(time.Millisecond)
 				}
 			default:
@@ -163,26 +161,18 @@ func (h *history) run(troubles []trouble, run func(context.Context) error) (isKi
 	return atKill != "", err
 }
 
-// copyFolder keeps the times of the files, from which the outbox knows how long a letter has waited.
 func copyFolder(t *testing.T, from, to string) {
 	wallettest.WantError(t, filepath.WalkDir(from, func(path string, d fs.DirEntry, err error) error {
 		target := to + strings.TrimPrefix(path, from)
 		if err != nil || d.IsDir() {
 			return os.MkdirAll(target, 0o700)
 		}
-		stat, _ := d.Info()
-		content, _ := os.ReadFile(path) // Windows refuses to read a lock
-		if err := os.WriteFile(target, content, 0o600); err != nil || stat == nil {
-			return err
+		content, err := os.ReadFile(path)
+		if err != nil { // it is gone, or Windows refuses to read a lock
+			return nil
 		}
-		return os.Chtimes(target, stat.ModTime(), stat.ModTime())
+		return os.WriteFile(target, content, 0o600)
 	}), "")
-}
-
-// identification is what a reader needs to show the envelopes of a message once.
-type identification struct {
-	first [sha256.Size]byte // the digest of its first envelope
-	id    string
 }
 
 // check looks at what a command has done. isSent means that it has said "sent".
@@ -196,15 +186,17 @@ func (h *history) check(isSent bool) {
 		if !m.is(h.draft) {
 			h.rt.Fatal("a relay has got a letter without all its parts")
 		}
-		message := identification{cmp.Or(m.repeats, m.digest), m.Message.ID}
-		if h.letter != nil && *h.letter != message {
-			h.rt.Fatal("the message has arrived with another first envelope or another id, so it is shown twice")
+		if h.arrived != nil && *h.arrived != m.digest {
+			h.rt.Fatal("the message has arrived with other bytes, so it is shown twice")
 		}
-		h.letter = &message
+		h.arrived = &m.digest
 	}
 	e, isOpen := h.open()
-	if (isSent || e.State == outbox.Sent) && h.letter == nil {
+	if (isSent || e.State == outbox.Sent) && h.arrived == nil {
 		h.rt.Fatal("the message is sent, and no relay has it")
+	}
+	if isKept := e.State != "" && e.Size > 0; isKept && h.arrived != nil && !e.MayHaveArrived() {
+		h.rt.Fatal("a relay has the message, and its record denies that")
 	}
 	if e.State == outbox.GivenUp && !h.isHarmed {
 		h.rt.Fatalf("the message is given up: %s", e.Reason)
@@ -216,7 +208,7 @@ func (h *history) check(isSent bool) {
 		h.forgetConfirmations()
 	}
 	if !isOpen && e.State != outbox.Sent && !e.IsRevivable() {
-		h.letter = nil
+		h.arrived = nil
 	}
 	if left, _ := filepath.Glob(filepath.Join(string(outbox.In(h.Mail)), "*.parts")); e.Upload == nil && len(left) > 0 {
 		h.rt.Fatalf("parts stay for a letter that is %q", e.State)
@@ -226,9 +218,9 @@ func (h *history) check(isSent bool) {
 func (h *history) sendIt() {
 	s := h.Send
 	s.NoOutbox = rapid.IntRange(0, 3).Draw(h.rt, "flag") == 3
-	if e, _ := h.open(); !e.IsViable() {
-		stays := s.NoOutbox && e.IsTooLate() // the command gives it up, and saves no other letter
-		h.letter, h.isHarmed, h.isDamaged = nil, stays, stays && h.isDamaged
+	if e, _ := h.open(); !e.IsRepeatable(true) { // the command sends another message, so the history of this one ends
+		h.Mail, h.arrived, h.isHarmed, h.isDamaged = h.t.TempDir(), nil, false, false
+		s.Mail = h.Mail
 	}
 	isKilled, err := h.run(h.drawTroubles(), func(ctx context.Context) error { return s.sendDraft(ctx, h.draft) })
 	h.check(err == nil && !isKilled)
@@ -258,7 +250,7 @@ func (h *history) damage() {
 	if e.Upload == nil {
 		return
 	}
-	path := e.box.File(e.ID) + ".parts"
+	path := outbox.In(h.Mail).Files(e.ID)[0] + ".parts"
 	parts, _ := os.ReadFile(path)
 	at := (len(parts) - 1) * rapid.IntRange(0, 10).Draw(h.rt, "tenths") / 10
 	if len(parts) == 0 || rapid.Bool().Draw(h.rt, "cut") {

@@ -42,7 +42,7 @@ func TestTheOffersDecideTheShapeOfADraft(t *testing.T) {
 		asked  string
 		reason string
 	}{
-		{"a small draft", 2.9e6, []string{down}, whole, "", ""},
+		{"a small draft", 550e3, []string{down}, whole, "", ""},
 		{"no form", MaxWholeBytes, []string{none, roomyOffer}, whole, "g", ""},
 		{"an envelope that suffices", 16e6, []string{wide}, whole, "g", ""},
 		{"the default envelope suffices", 2.94e6, []string{roomyOffer}, whole, "g", ""},
@@ -51,7 +51,7 @@ func TestTheOffersDecideTheShapeOfADraft(t *testing.T) {
 		{"the fallback has room", 4e6, []string{tight, roomyOffer}, inParts, "gg", ""},
 		{"a large draft passes a relay without a form", MaxWholeBytes + 1, []string{none, roomyOffer}, inParts, "gg", ""},
 		{"the fallback of a relay that is down", 4e6, []string{down, none}, whole, "geg", ""},
-		{"one is down, and the draft is small", 4e6, []string{tight, down}, whole, "gge", "502"},
+		{"one is down, and the draft is small", 4e6, []string{tight, down}, sealed, "gge", "502"},
 		{"one is down, and the draft is large", 20e6, []string{down, tight}, inParts, "gg", "502"},
 		{"too little room", 3.5e6, []string{tight}, unfitting, "g", "it has 3.5 MB, and the limit is 3.4 MB; its operator can raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES"},
 		{"just too little room", 147.65e6, []string{roomyOffer}, unfitting, "g", "it has 147.7 MB, and the limit is 147.6 MB"},
@@ -60,7 +60,7 @@ func TestTheOffersDecideTheShapeOfADraft(t *testing.T) {
 		{"a small envelope", 4e6, []string{`{"uploadLimit":900000,"room":1e9}`}, unfitting, "g", "the limit is 505 kB, because its envelopes are too small"},
 		{"a large draft and no form", 20e6, []string{none}, unfitting, "g", "offers no form"},
 		{"a large draft and an error page", 20e6, []string{page}, inParts, "g", "404"},
-		{"a small draft and an error page", 4e6, []string{page}, whole, "gee", "404"},
+		{"a small draft and an error page", 4e6, []string{page}, sealed, "gee", "404"},
 		{"more than any relay takes", 501e6, []string{`{"uploadLimit":5242880,"room":1e99}`}, unfitting, "", "no relay takes more than 500 MB"},
 		{"that, at a relay with little room", 5e9, []string{tight}, unfitting, "", "no relay takes more than 500 MB"},
 	} {
@@ -115,7 +115,7 @@ func TestWithoutTorOnlyTheSendersRelayLetsADraftGo(t *testing.T) {
 		bytes  int64
 		want   shape
 		isHeld bool
-	}{{"", MaxWholeBytes, whole, false}, {"a", MaxWholeBytes, whole, true}, {"", MaxWholeBytes + 1, inParts, true}} {
+	}{{"", MaxWholeBytes, whole, false}, {"a", MaxWholeBytes, sealed, true}, {"", MaxWholeBytes + 1, inParts, true}} {
 		s.Tag = tt.tag
 		o, err := s.writer().address(t.Context(), contacts.Contact{DID: did.ID(s.To)})
 		wallettest.WantError(t, err, "")
@@ -150,7 +150,7 @@ func TestAPhotoGoesInPartsAndStaysProved(t *testing.T) {
 	if got := u.arrivals; len(got) != 1 || got[0].Proof != didcrypt.Proved {
 		t.Errorf("got %d messages, want one that is proved", len(got))
 	}
-	u.want(t, "gpppppppl", photo)
+	u.want(t, "gppppppl", photo)
 	u.wantFiles(t)
 }
 

@@ -1,7 +1,6 @@
 package sending
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,7 +24,7 @@ func (e entry) goesBefore(newer entry) bool {
 	return newer.Size >= e.Size/2
 }
 
-func (e entry) mayGoInParts() bool { return e.Upload != nil || e.Whole != nil || e.Draft }
+func (e entry) mayGoInParts() bool { return e.Upload != nil || e.Draft }
 
 // delaysAll reports whether an unsent letter waits for a reason that may affect any letter to this recipient. A size limit
 // or a doubtful refusal may concern one letter only, and a letter that was left to another command has not failed.
@@ -67,6 +66,9 @@ var errLeft = errors.New("this command leaves large files alone")
 // isLarge reports whether the upload of a letter would hold up a command that has other work.
 func isLarge(l outbox.Letter) bool { return l.Upload != nil && l.Upload.Bytes > MaxWholeBytes }
 
+// isLong reports whether a letter is an upload that takes so long that a page does not wait for it, and that texts overtake it.
+func isLong(l outbox.Letter) bool { return l.Upload != nil && l.Upload.Bytes > usualWholeBytes }
+
 // uploadsAll reports whether the command is there to send what waits, however long that takes.
 func (p Retrier) uploadsAll() bool { return p.follows || p.onlySends }
 
@@ -106,60 +108,5 @@ func (p Retrier) letOvertake(ctx context.Context, upload entry) (stop func()) {
 	return func() {
 		cancel()
 		running.Wait()
-	}
-}
-
-// sendOlder sends the chosen letters, which are for o's recipient, and returns the unsent ones. While one of them blocks
-// o, it retries within o's --retry limit. It returns a temporary error if o is still blocked then.
-func (o *ownLetter) sendOlder(ctx context.Context, p Retrier, chosen func(outbox.Letter) bool) (left queue, err error) {
-	p, tell := p.withOutage()
-	defer tell()
-	own := entry{Letter: o.letter}
-	own.Size = o.size()
-	var warnings []string
-	err = o.Retry(ctx, func() error {
-		var queues []queue
-		queues, warnings = p.pruneAndQueue(chosen)
-		older := slices.Concat(queues...)
-		older.makeWayFor(own)
-		left = p.tryQueue(ctx, older)
-		p.until = o.Until // only the first round is exempt from the deadline
-		// Only temporary errors block o. After any other, such as a proxy's size limit, o gets its own attempt.
-		delayed := slices.DeleteFunc(slices.Clone(left), func(e entry) bool { return !cli.IsTemporary(e.cause) })
-		blocker, found := delayed.blockerOf(own)
-		if !found {
-			return nil
-		}
-		o.letter.NoFallback = blocker.NoFallback // inherited, since o has had no attempt of its own
-		return blocker.cause
-	})
-	if ctx.Err() != nil {
-		return left, context.Cause(ctx)
-	}
-	o.Notify.WarnEach(warnings)
-	p.outage.report(left)
-	if slices.ContainsFunc(left, func(e entry) bool { return e.doubtful }) {
-		o.keepOrder(p, chosen, own)
-	}
-	if err != nil { // do not wrap err: its verdict applies to the older letter
-		why := cmp.Or(cli.ProxyOutage(err), errors.New(err.Error()))
-		return left, cli.Temporary(fmt.Errorf("an older letter to this recipient goes first: %w", why))
-	}
-	return left, nil
-}
-
-// keepOrder wraps o.Pause to attempt the chosen letters before each retry of o. If a proxy was refusing everything and
-// recovers, the older letters still go first.
-func (o *ownLetter) keepOrder(p Retrier, chosen func(outbox.Letter) bool, own entry) {
-	pause := o.Pause
-	o.Pause = func(ctx context.Context, d time.Duration, why error) error {
-		if err := pause(ctx, d, why); err != nil {
-			return err
-		}
-		queues, _ := p.pruneAndQueue(chosen) // sendOlder has given the warnings
-		older := slices.Concat(queues...)
-		older.makeWayFor(own)
-		p.tryQueue(ctx, older)
-		return context.Cause(ctx)
 	}
 }

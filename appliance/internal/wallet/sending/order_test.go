@@ -1,10 +1,10 @@
 package sending
 
 import (
-	"context"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -158,8 +158,8 @@ func TestALetterThatIsTooLargeHoldsUpNoSmallerOne(t *testing.T) {
 	t.Run("while it pauses", func(t *testing.T) {
 		first := p.retrier().entries()[0]
 		first.NextTry = time.Now().Add(time.Hour)
-		wallettest.WantError(t, withSlot(first, func(slot *outbox.Slot, _ outbox.Letter, envelope []byte) error {
-			return slot.Save(first.Letter, envelope)
+		wallettest.WantError(t, withSlot(first, func(slot *outbox.Slot, _ outbox.Letter, _ []byte) error {
+			return slot.Update(first.Letter)
 		}), "")
 		leave(t, p.letter(8))
 		p.read(t)
@@ -215,18 +215,49 @@ func TestNoLetterOvertakesOneThatAnotherCommandIsSending(t *testing.T) {
 func TestSendRetriesTheOlderLetterInPlaceOfItsOwn(t *testing.T) {
 	p := newPenPals(t, relayOff)
 	leave(t, p.letter(2))
-	older := p.retrier().entries()[0]
-	o := ownLetter{letter: older.Letter, envelope: make([]byte, older.Size),
-		Until: time.Now().Add(time.Hour),
-		Pause: func(context.Context, time.Duration, error) error {
-			p.theirs.answer.Store(stored)
-			return nil
-		}}
-	wallettest.Printed(t, func() error {
-		_, err := o.sendOlder(t.Context(), p.retrier(), func(outbox.Letter) bool { return true })
-		return err
-	})
-	p.wantPosts(t, 2, 2)
+	p.theirs.next.Store(&stored)
+	p.Retry = 60
+	wallettest.WantError(t, run(t, p.letter(3)), "")
+	p.wantPosts(t, 2, 2, 3)
+}
+
+func TestTheTimesOfTheFilesDecideNeitherOrderNorAge(t *testing.T) {
+	p := newPenPals(t, relayOff)
+	p.sendLater(t, 4, 5, 6)
+	for i, l := range lettersIn(t, p.Mail) {
+		for _, path := range outbox.In(p.Mail).Files(l.ID) {
+			wallettest.WantError(t, os.Chtimes(path, time.Time{}, time.Now().AddDate(0, -1-i, 0)), "")
+		}
+	}
+	p.read(t)
+	p.theirs.takePosts()
+	p.theirs.answer.Store(stored)
+	p.read(t)
+	p.wantPosts(t, 4, 5, 6)
+}
+
+func TestALetterFollowsOneThatWasWrittenBeforeTheClockWasSetBack(t *testing.T) {
+	p := newPenPals(t, relayOff)
+	p.sendLater(t, 4)
+	editAll(t, p.Mail, func(l *outbox.Letter) { l.Place += time.Hour.Microseconds() })
+	p.sendLater(t, 5)
+	p.theirs.takePosts()
+	p.theirs.answer.Store(stored)
+	p.read(t)
+	p.wantPosts(t, 4, 5)
+}
+
+func TestAFailedTryLeavesTheEnvelopeOnTheDiskAlone(t *testing.T) {
+	p := newPenPals(t, mailboxFull)
+	p.sendLater(t, 10)
+	path := outbox.In(p.Mail).Files(lettersIn(t, p.Mail)[0].ID)[0]
+	before, _ := os.Stat(path)
+	p.sendLater(t, 9)
+	p.theirs.answer.Store(closed)
+	run(t, p.letter(8))
+	if after, err := os.Stat(path); err != nil || !os.SameFile(before, after) || lettersIn(t, p.Mail)[0].State != outbox.GivenUp {
+		t.Errorf("the file was replaced or is gone (%v), or its letter is not given up", err)
+	}
 }
 
 func TestALetterBehindOneForTorDoesNotGoThroughTheSendersRelay(t *testing.T) {

@@ -29,7 +29,7 @@ type Listed struct {
 func (p Retrier) List() (letters []Listed, err error) {
 	entries, err := p.allEntries()
 	for _, e := range entries {
-		if e.err != nil || !e.IsForgotten() {
+		if isShown := !e.IsForgotten() && e.State != outbox.Held; isShown || e.err != nil {
 			l := e.listed()
 			l.Reason += p.revivalAdvice(e.Letter)
 			letters = append(letters, l)
@@ -127,15 +127,11 @@ func (p Retrier) Revive(names []string) error {
 	return nil
 }
 
-func (e entry) revive(slot *outbox.Slot, l outbox.Letter, envelope []byte) error {
-	e.box.MarkFollowed(e.ID) // newer messages may have gone meanwhile; see markOlder for a failure
-	l.Reason = fmt.Sprintf("it was %s, and is tried again", sent.StateOf(l))
+func (e entry) revive(slot *outbox.Slot, l outbox.Letter, _ []byte) error {
+	l.Place = max(l.Place, time.Now().UnixMicro())
+	l.Reason, l.Brief = fmt.Sprintf("it was %s, and is tried again", sent.StateOf(l)), ""
 	l.State, l.Since, l.Dismissed = outbox.Waiting, time.Now(), false
-	if err := slot.Save(l, envelope); err != nil {
-		return err
-	}
-	e.warnOfState(e.copy().Reopen())
-	return nil
+	return slot.Update(l)
 }
 
 // hasID reports whether name is the letter's id as List gives it, or more of that id.
@@ -164,7 +160,7 @@ func cancel(ctx context.Context, entries []entry, names []string) error {
 	means := func(name string, e entry) bool {
 		switch name {
 		case "all":
-			return e.State != outbox.Sent
+			return e.State != outbox.Sent && e.State != outbox.Held
 		case allGivenUp:
 			return e.State == outbox.GivenUp
 		}

@@ -50,7 +50,7 @@ func TestWhichLettersOutboxSends(t *testing.T) {
 		waits  bool
 	}{
 		"one that pauses after a time-out": {func(l *outbox.Letter) { l.NextTry = time.Now().Add(time.Hour) }, true},
-		"an interrupted one with --again":  {func(l *outbox.Letter) { l.State, l.Again = outbox.Started, true }, true},
+		"an interrupted one with --again":  {func(l *outbox.Letter) { l.State, l.Resumes = outbox.Started, true }, true},
 		"an interrupted one":               {func(l *outbox.Letter) { l.State = outbox.Started }, false},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,153 +1,131 @@
 package sending
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
 )
 
-// maxLetterBytes limits the envelope that follows the parts, so that it passes wherever they have.
-const maxLetterBytes = 1e6
-
-var errLongText = errors.New("the text is too long for a message whose files go in parts: encrypted, it may have 1 MB, so attach the text as a file")
-
-// parcel is a letter during one try, by its own send or by a Retrier. It packs a draft in the shape that the recipient's
-// relays take, and posts the result. Its user has the lock of the slot, and must call hangUp.
+// parcel is a letter that a command has locked, and tries to deliver. It gives a draft the shape that the recipient's
+// relays take, and posts the result. Its user must call hangUp.
 type parcel struct {
 	letterSender
-	retrier  Retrier
-	party    did.Party
-	slot     *outbox.Slot // nil if the outbox cannot be used
-	errSave  error        // why the envelope is not on the disk, or nil
+	retrier Retrier
+	party   did.Party    // zero until the recipient is looked up
+	slot    *outbox.Slot // nil if the outbox cannot be used
+	errSave error        // why the letter is not on the disk, or nil
+	// save saves a letter that has a new envelope, and may change its record for that.
+	save func(*outbox.Letter, []byte) error
+
+	mu       sync.Mutex // held during an upload while the letter is changed or saved
 	letter   outbox.Letter
 	envelope []byte
-
+	isMarked bool // the saved letter says that it may have arrived
 	draft    Draft
-	isPacked bool // this command has made the envelope from draft
-	// keep saves the letter and its envelope.
-	keep func() error
+	isSealed bool // the draft is still in the envelope
 
-	leavesUpload bool          // a Retrier uploads any parts
-	isPatient    bool          // parts wait for the rate limit
-	retry        time.Duration // how long each envelope of an upload is retried
-	relays       map[string]*relay
-	taker        *relay // the last one that has had room for the message in parts, or nil
-	isFirst      bool   // no letter must go before this one, so its parts may go to taker while they are made
-	headStart    headStart
+	lookupTime time.Duration
+	known      *try          // a failure that stands for the next attempt, or nil
+	isPatient  bool          // parts wait for the rate limit
+	retry      time.Duration // how long each envelope of an upload is retried
+	relays     []*relay
+	taker      *relay // the one that has decided the shape, or nil
 }
 
-// size returns the size of the envelope and of any parts, in bytes.
-func (p *parcel) size() int64 { return int64(len(p.envelope)) + p.letter.Upload.Size() }
-
-// isLastTry reports whether the letter has waited for seven days. A new draft has no letter yet.
-func (p *parcel) isLastTry() bool { return p.letter.IsOpen() && p.letter.IsExpired() }
-
-// messageBytes returns the size of the text and the files. It is 0 for a saved envelope that cannot be opened again.
-func (p *parcel) messageBytes() int64 {
-	switch {
-	case p.letter.Upload != nil:
-		return p.letter.Upload.Bytes
-	case p.letter.Whole != nil:
-		return p.letter.Whole.Bytes
-	}
-	return p.draft.Bytes()
+// load takes the letter as the slot has it.
+func (p *parcel) load(l outbox.Letter, envelope []byte) {
+	p.letter, p.envelope, p.errSave = l, envelope, nil
+	p.isMarked, p.isSealed = l.MayHaveArrived(), l.Draft
 }
 
-// pack makes the envelope of the draft, and saves any parts. After an error the letter and its envelope are as before.
-func (p *parcel) pack(ctx context.Context, s shape) (err error) {
-	var envelope []byte
-	var key didcrypt.ContentKey
-	var upload *outbox.Upload
-	switch s {
-	case sealed:
-		envelope, err = p.seal(p.draft)
-	case inParts:
-		upload, envelope, err = p.packInParts(ctx)
-	default:
-		envelope, key, err = p.encrypt(p.draft, p.party, nil)
+// update saves the record of the letter.
+func (p *parcel) update() error {
+	if p.errSave != nil {
+		return p.errSave
 	}
-	if err != nil {
-		return err
-	}
-	p.envelope, p.isPacked = envelope, true
-	l := &p.letter
-	l.Draft, l.Upload, l.Whole, l.Keys = s == sealed, upload, p.wholeWith(key), keysOf(p.party)
-	l.Size, l.TooLarge, l.MessageID = p.size(), false, ""
-	if s == whole && l.Whole == nil && p.canSplit() {
-		l.MessageID = p.draft.id
-	}
-	return nil
-}
-
-// repack packs the draft, and saves it in place of what the slot has. A whole envelope can go without being saved. After
-// an error the slot and p are as before.
-func (p *parcel) repack(ctx context.Context, s shape) error {
-	before := *p
-	if err := p.pack(ctx, s); err != nil {
-		return err
-	}
-	if err := p.keep(); err != nil && s != whole {
-		*p = before
-		return err
-	}
-	return nil
-}
-
-// checkLetter returns an error if the envelope that would follow the draft's parts cannot be sent. It removes the times of
-// the files if only they make the envelope too long.
-func (p *parcel) checkLetter() error {
-	err := p.checkLength()
-	if err == errLongText {
-		p.draft.removeTimes()
-		err = p.checkLength()
+	err := p.slot.Update(p.letter)
+	if err == nil {
+		p.isMarked = p.letter.MayHaveArrived()
 	}
 	return err
 }
 
-func (p *parcel) checkLength() error {
-	count := 0
-	for _, f := range p.draft.files {
-		count += f.countParts()
+// attempt makes one try, over all routes.
+func (p *parcel) attempt(ctx context.Context) try {
+	if known := p.known; known != nil {
+		p.known = nil
+		return *known
 	}
-	envelope, err := didcrypt.Anoncrypt(p.draft.message(p.from(), p.party.ID, make([]outbox.Part, count)), p.party)
-	if err == nil && len(envelope) > maxLetterBytes {
-		return errLongText
+	if p.party.ID == "" {
+		lookup := timed(func() (err error) {
+			p.party, err = p.partyOf(p.letter.To)
+			return err
+		})
+		if p.lookupTime = lookup.delay; lookup.err != nil {
+			return lookup
+		}
 	}
-	return err
+	t := p.post(ctx)
+	t.delay += p.lookupTime
+	return t
 }
 
-// post makes one try. A whole envelope that its relay does not take goes in parts instead, or else without the
-// times of its files, if only they make it too long.
 func (p *parcel) post(ctx context.Context) try {
+	if !p.letter.Draft && !hasKeys(p.party, p.letter.Keys) {
+		return try{err: errNewKeys}
+	}
+	if p.letter.Draft || (p.canReshape() && p.taker == nil) {
+		c := p.choose(ctx)
+		if c.held.err != nil {
+			return c.held
+		}
+		if p.letter.Draft || c.shape == inParts {
+			if err := p.pack(ctx, c); err != nil {
+				return try{err: err}
+			}
+		}
+	}
 	if p.letter.Upload != nil {
 		return p.upload(ctx)
 	}
 	t, next := p.postWhole(ctx)
-	if next != inParts && p.repackWithoutTimes(ctx, t.err) {
-		t, next = p.postWhole(ctx)
-	}
-	if next != inParts {
+	if next == whole {
 		return t
 	}
-	if err := p.split(ctx); err != nil {
+	if err := p.pack(ctx, choice{shape: next}); err != nil {
 		return try{err: fmt.Errorf("the message is too large for one envelope at its relay; %w", err), tooLarge: true}
+	}
+	if next == sealed {
+		return t
 	}
 	return p.upload(ctx)
 }
 
-// finishDraft is post for a letter that has waited as a sealed draft.
-func (p *parcel) finishDraft(ctx context.Context) try {
-	var err error
-	if p.draft, err = p.unseal(p.envelope); err != nil {
-		return try{err: err}
+// canReshape reports whether the letter is a whole envelope whose files this command may still move into parts.
+func (p *parcel) canReshape() bool {
+	return p.letter.Upload == nil && p.draft.fileBytes() > 0 && !p.letter.MayHaveArrived()
+}
+
+// postMessage calls send, which posts the letter's own envelope. The outbox first learns that it may arrive, in case the
+// command dies. A full disk does not stop the post.
+func (p *parcel) postMessage(send func() error) error {
+	p.mu.Lock()
+	before := p.letter.Posted
+	if p.letter.Posted = cmp.Or(before, time.Now()); !p.isMarked {
+		p.update()
 	}
-	if err := p.repack(ctx, whole); err != nil {
-		return try{err: err}
+	p.mu.Unlock()
+	err := send()
+	if err != nil && !transport.FailureIn(err).MayHaveArrived {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.letter.Posted = before
 	}
-	return p.post(ctx)
+	return err
 }

@@ -3,14 +3,14 @@ package sending
 import (
 	"context"
 	"crypto/sha256"
-	"maps"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"pgregory.net/rapid"
 
-	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
@@ -96,7 +96,7 @@ func TestALetterThatWasOvertakenIsNotRepeated(t *testing.T) {
 	}
 }
 
-func TestAHalfFinishedUploadIsRepeatedUnlessAnotherMustFollowIt(t *testing.T) {
+func TestAHalfFinishedUploadIsResumedByItsRepeatAndIsThenTheNewest(t *testing.T) {
 	u, video, text, other := newUploading(t, 1), album("video", 9), Draft{Text: "hi"}, album("other", 9)
 	u.leaveUpload(t, video, 7)
 	u.makeLarge(t)
@@ -109,43 +109,64 @@ func TestAHalfFinishedUploadIsRepeatedUnlessAnotherMustFollowIt(t *testing.T) {
 	wallettest.WantTemporary(t, u.send(t, other), true)
 	u.answerAll(answer{})
 	wallettest.WantError(t, u.send(t, video), "")
-	u.want(t, "g"+"gppl"+"ww", video, other, video)
+	u.want(t, "g"+"w"+"gppl", other, video)
 }
 
 func TestARepeatThatWaitsForARunningTrySendsNothingAfterIt(t *testing.T) {
 	u, d := newUploading(t, 1), album("hi", 3)
 	u.leaveUpload(t, d, 1)
-	o, err := u.writer().address(t.Context(), contacts.Contact{DID: u.owner.DID()})
-	wallettest.WantError(t, err, "")
-	o.hashed = d.fingerprint(outbox.Labels{})
-	o.locate(u.retrier())
-	wallettest.WantError(t, u.sendWaiting(t), "")
-	o.slot, err = o.at.box.Lock(o.at.ID)
-	wallettest.WantError(t, err, "")
-	defer o.slot.Unlock()
-	wallettest.WantError(t, o.prepare(t.Context(), u.retrier()), "")
-	wallettest.WantError(t, o.try(t.Context()).err, "")
+	stalled, release := u.stall(t)
+	repeat := u.Send
+	repeat.Notify = func(n notice.Notice) error {
+		if strings.Contains(n.Text, "waiting for it") {
+			release()
+		}
+		return nil
+	}
+	command(t, func(ctx context.Context) error {
+		var meanwhile sync.WaitGroup
+		defer meanwhile.Wait()
+		meanwhile.Go(func() {
+			<-stalled
+			wallettest.WantError(t, repeat.sendDraft(ctx, d), "")
+		})
+		return u.retrier().SendWaiting(ctx)
+	})
 	u.want(t, "gppl", d)
 }
 
-// TestTheOutboxKeepsItsPromisesForRepeats compares random histories of texts with a model: a send is a repeat if it equals
-// an interrupted message, or the newest one while that waits. Every other send arrives.
+// TestTheOutboxKeepsItsPromisesForRepeats compares random histories of texts with a model:
+//
+//   - After a confirmed send, its text is the last that the recipient has seen.
+//   - A send that equals the newest message, while that is unconfirmed, shows nothing twice.
+//   - Every other send that is confirmed or waits arrives.
 func TestTheOutboxKeepsItsPromisesForRepeats(t *testing.T) {
 	u := newUploading(t, 1)
 	wallettest.Printed(t, func() error {
 		rapid.Check(t, func(rt *rapid.T) {
 			u.Mail = t.TempDir()
 			u.take()
-			want, isInterrupted, waiting := map[string]int{}, map[string]bool{}, ""
+			least, most, shown, seen := map[string]int{}, map[string]int{}, []string(nil), map[[sha256.Size]byte]bool{}
+			look := func() {
+				_, arrivals := u.take()
+				for _, m := range arrivals {
+					if !seen[m.digest] {
+						seen[m.digest], shown = true, append(shown, m.text)
+					}
+				}
+			}
+			unconfirmed, waits := "", false // the newest message
 			for range rapid.IntRange(2, 8).Draw(rt, "steps") {
 				text := rapid.SampledFrom([]string{"hot", "cool", "read"}).Draw(rt, "text")
 				if text == "read" {
 					u.answerAll(answer{})
-					u.retrier().RetryAll(t.Context(), false)
-					waiting = ""
+					if u.retrier().RetryAll(t.Context(), false); waits {
+						unconfirmed, waits = "", false
+					}
 					continue
 				}
-				line := rapid.SampledFrom([]string{"down", "up", "unconfirmed", "interrupt"}).Draw(rt, "line")
+				s, line := u.Send, rapid.SampledFrom([]string{"down", "up", "unconfirmed", "interrupt"}).Draw(rt, "line")
+				s.NoOutbox = rapid.Bool().Draw(rt, "--no-outbox")
 				ctx, interrupt := context.WithCancel(t.Context())
 				u.answerWith(func(request) answer {
 					if line == "interrupt" {
@@ -153,34 +174,30 @@ func TestTheOutboxKeepsItsPromisesForRepeats(t *testing.T) {
 					}
 					return map[string]answer{"down": relayOff, "unconfirmed": {status: -relayOff.status}, "interrupt": {status: -relayOff.status}}[line]
 				})
-				u.sendDraft(ctx, Draft{Text: text})
+				err := s.sendDraft(ctx, Draft{Text: text})
 				interrupt()
-				hasWaited := waiting == text && !isInterrupted[text]
-				if !hasWaited && !isInterrupted[text] {
-					want[text]++
+				u.awaitPosts(t)
+				if look(); err == nil && shown[len(shown)-1] != text {
+					rt.Fatalf("%q is confirmed, and the recipient has seen %q", text, shown)
 				}
-				isInterrupted[text], waiting = line == "interrupt" && !hasWaited, text
-				if line == "up" || isInterrupted[text] {
-					waiting = ""
+				if text != unconfirmed {
+					most[text], waits = most[text]+1, false
+				}
+				beginsToWait := line != "interrupt" && !s.NoOutbox
+				if !waits && (err == nil || beginsToWait) {
+					least[text]++
+				}
+				if unconfirmed, waits = text, waits || beginsToWait; err == nil {
+					unconfirmed, waits = "", false
 				}
 			}
 			u.answerAll(answer{})
 			u.retrier().RetryAll(t.Context(), false)
-			for text := range isInterrupted {
-				if isInterrupted[text] {
-					u.sendDraft(t.Context(), Draft{Text: text})
+			look()
+			for text := range most {
+				if got := strings.Count(strings.Join(shown, " "), text); got < least[text] || got > most[text] {
+					rt.Fatalf("the recipient sees %q, want %q from %d to %d times", shown, text, least[text], most[text])
 				}
-			}
-			got, seen := map[string]int{}, map[[sha256.Size]byte]bool{}
-			_, arrivals := u.take()
-			for _, m := range arrivals {
-				if !seen[m.digest] {
-					seen[m.digest] = true
-					got[m.text]++
-				}
-			}
-			if !maps.Equal(got, want) {
-				rt.Fatalf("the recipient sees %v, want %v", got, want)
 			}
 		})
 		return nil

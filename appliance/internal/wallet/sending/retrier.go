@@ -103,7 +103,7 @@ func (p Retrier) boxes() (boxes []outbox.Outbox) {
 	return boxes
 }
 
-// entries returns the letters of all outboxes, oldest first.
+// entries returns the letters of all outboxes, in their order.
 func (p Retrier) entries() (entries []entry) {
 	for _, box := range p.boxes() {
 		ids, err := box.IDs()
@@ -111,19 +111,15 @@ func (p Retrier) entries() (entries []entry) {
 			entries = append(entries, entry{box: box, err: err, notify: p.notify})
 		}
 		for _, id := range ids {
-			l, err := box.Letter(id)
+			l, err := box.Find(id)
 			if errors.Is(err, fs.ErrNotExist) {
-				box.RemoveLeftovers(id)
 				continue
-			}
-			if l.Upload == nil {
-				box.RemoveStrayParts(id)
 			}
 			l.ID = id
 			entries = append(entries, entry{Letter: l, box: box, err: err, isFollowed: p.follows, notify: p.notify})
 		}
 	}
-	slices.SortStableFunc(entries, func(a, b entry) int { return a.Since.Compare(b.Since) })
+	slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Compare(a.Place, b.Place) })
 	return entries
 }
 
@@ -250,8 +246,8 @@ func (p Retrier) pruneAndQueueEntries(entries []entry) (queues []queue, warnings
 				e.warning = fmt.Sprintf("%s has expired, and cannot be removed from the outbox: %v", e, err)
 			}
 		case e.IsTooLate():
-			withSlot(e, func(slot *outbox.Slot, l outbox.Letter, envelope []byte) error { // the next command tries again
-				p.giveUp(slot, e, givenUp(l, errTooLate.Error(), time.Now()), envelope)
+			withSlot(e, func(slot *outbox.Slot, l outbox.Letter, _ []byte) error { // the next command tries again
+				p.giveUp(slot, e, givenUp(l, errTooLate, time.Now()))
 				return nil
 			})
 		case e.State == outbox.Started && !e.OutlivesSend() && isInterrupted(e):
@@ -305,16 +301,20 @@ func withSlot(e entry, f func(slot *outbox.Slot, saved outbox.Letter, envelope [
 		return nil
 	case err != nil:
 		return err
-	case l.State != e.State || l.Draft != e.Draft || !l.Since.Equal(e.Since):
+	case l.State != e.State || !l.Since.Equal(e.Since):
 		return nil
 	}
 	return f(slot, l, envelope)
 }
 
 // tryQueue tries the letters in their order, and returns those that still wait. A letter that another one blocks is not
-// tried, so a relay that is off costs few attempts.
+// tried, so a relay that is off costs few attempts. Nor is one that this command has tried before, and whose cause lasts.
 func (p Retrier) tryQueue(ctx context.Context, q queue) (left queue) {
 	for _, e := range q {
+		if e.cause != nil && (e.TooLarge || !cli.IsTemporary(e.cause)) {
+			left = append(left, e)
+			continue
+		}
 		if blocker, found := left.blockerOf(e); found {
 			e.cause = blocker.cause
 			e.TooLarge = e.TooLarge || blocker.TooLarge // it is at least as large
@@ -343,7 +343,7 @@ func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
 		return e
 	}
 	e.cause = withSlot(e, func(slot *outbox.Slot, saved outbox.Letter, envelope []byte) error {
-		l, envelope, t := p.tryLetter(ctx, slot, saved, envelope) // another command may have gone on with it
+		l, t := p.tryLetter(ctx, slot, saved, envelope) // another command may have gone on with it
 		if errors.Is(t.err, outbox.ErrCancelled) {
 			p.notify.Give(notice.Outbox, "the upload of %s has been cancelled", e)
 			return nil
@@ -356,17 +356,16 @@ func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
 		switch l.State {
 		case outbox.Sent:
 			p.notify.Give(notice.Outbox, "%s has been sent from the outbox", e)
-			finish(slot, e, l, nil)
+			finish(slot, e, l)
 			return nil
 		case outbox.GivenUp:
-			p.giveUp(slot, e, l, envelope)
+			p.giveUp(slot, e, l)
 			return nil
 		}
-		isNewlyTooLarge := l.TooLarge && !saved.TooLarge
-		if !l.NextTry.Equal(saved.NextTry) || isNewlyTooLarge || l.Reason != saved.Reason {
-			slot.Save(l, envelope) // a failure only costs another upload
+		if !l.NextTry.Equal(saved.NextTry) || t.tooLarge || l.Reason != saved.Reason {
+			slot.Update(l) // a failure only costs another upload
 		}
-		e.TooLarge, e.doubtful = l.TooLarge, t.doubtful
+		e.Letter, e.doubtful = l, t.doubtful
 		if t.doubtful {
 			return p.withCancelAdvice(t.err, e)
 		}
@@ -404,63 +403,42 @@ func isForNeighbour(l outbox.Letter) bool {
 	return len(called) > 0 && !slices.ContainsFunc(called, func(address string) bool { return !transport.IsDirect(address) })
 }
 
-// tryLetter makes one attempt. It returns the letter and the envelope that the slot then has.
-func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, l outbox.Letter, envelope []byte) (outbox.Letter, []byte, try) {
-	start := time.Now()
-	c := &parcel{letterSender: newLetterSender(ctx, l.Options, p.sender(l.Identity), p.notify), retrier: p, slot: slot, letter: l, envelope: envelope}
-	defer c.hangUp()
-	c.keep = func() error { return slot.Save(c.letter, c.envelope) }
-	c.isPatient = p.uploadsAll()
+// tryLetter makes one attempt. It returns the letter as that has left it.
+func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, l outbox.Letter, envelope []byte) (outbox.Letter, try) {
+	c := &parcel{letterSender: newLetterSender(ctx, l.Options, p.sender(l.Identity), p.notify), retrier: p, slot: slot, isPatient: p.uploadsAll()}
 	if c.Identity == nil && l.Identity != "" {
-		return l, envelope, try{err: errNoSender}
+		return l, try{err: errNoSender}
 	}
 	if l.NoFallback {
 		c.Fallback = ""
 	}
-	var t try
-	c.party, t.err = c.partyOf(l.To)
-	if t.err == nil && l.Upload != nil {
-		t.err = slot.CheckParts()
-	}
-	lookupTime := time.Since(start)
-	switch {
-	case t.err != nil:
-	case l.Draft:
-		t = c.finishDraft(ctx)
-	case !hasKeys(c.party, l.Keys):
-		t.err = errNewKeys
-	default:
-		t = c.post(ctx)
-	}
-	t.delay += lookupTime
-	return c.letter, c.envelope, t
+	defer c.hangUp()
+	c.save = func(l *outbox.Letter, envelope []byte) error { return slot.Save(*l, envelope) }
+	c.load(l, envelope)
+	t := c.attempt(ctx)
+	return c.letter, t
 }
 
 // giveUp warns the user, and only then saves the state. A failure in between can repeat the warning, but cannot lose it.
-func (p Retrier) giveUp(slot *outbox.Slot, e entry, end outbox.Letter, envelope []byte) {
+func (p Retrier) giveUp(slot *outbox.Slot, e entry, end outbox.Letter) {
 	warning := fmt.Sprintf("%s is given up, and may not have arrived: %s%s", e, end.Reason, p.revivalAdvice(end))
 	if e.notify.GiveEach(notice.Undelivered, []string{warning}) == nil {
-		finish(slot, e, end, envelope)
+		finish(slot, e, end)
 	}
 }
 
 // finish saves the final state of a letter. It drops the envelope unless the letter is revivable.
-func finish(slot *outbox.Slot, e entry, end outbox.Letter, envelope []byte) {
+func finish(slot *outbox.Slot, e entry, end outbox.Letter) {
 	if end.IsRevivable() {
-		if err := slot.Save(end, envelope); err != nil {
+		if err := slot.Update(end); err != nil {
 			e.notify.Warn("%s stays in the outbox as it was: %v", e, err)
-			return
 		}
-		e.warnOfState(e.copy().End(sent.GivenUp))
 		return
 	}
-	e.box.UnmarkFollowed(e.ID)
-	e.warnOfState(e.copy().End(sent.StateOf(end)))
-	err := slot.Save(end, nil)
-	if err != nil && end.State == outbox.GivenUp { // the user has been warned, and removing works on a full disk
-		err = removeLetter(slot, e, sent.GivenUp)
+	if slot.Save(end, nil) == nil {
+		return
 	}
-	if err != nil {
+	if err := removeLetter(slot, e, sent.StateOf(end)); err != nil { // that works on a full disk
 		e.notify.Warn("%s stays in the outbox; another try cannot show it twice: %v", e, err)
 	}
 }

@@ -14,10 +14,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/internal/cli"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
@@ -100,10 +99,13 @@ func TestFollowTriesANewLetterAtOnceBehindOneThatIsTooLarge(t *testing.T) {
 	}
 }
 
+// idOf returns an id that begins with n.
+func idOf(n byte) string { return uuid.UUID{n}.String() }
+
 // putLetter saves a letter in the outbox of a Retrier, always in the same slot, and returns its entry.
 func putLetter(t *testing.T, p Retrier, l outbox.Letter) entry {
 	t.Helper()
-	slot, err := outbox.In(p.mail).Lock(outbox.ID([32]byte{1}))
+	slot, err := outbox.In(p.mail).Lock(idOf(1))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -154,7 +156,7 @@ func TestAnOversizedFileHoldsUpNoOtherLetter(t *testing.T) {
 	p := Retrier{notify: notice.Print, mail: t.TempDir()}
 	e := putLetter(t, p, waitingFor(to))
 	path := func(id string) string { return filepath.Join(string(e.box), id) }
-	huge := path(outbox.ID([32]byte{2}))
+	huge := path(idOf(2))
 	wallettest.WantError(t, errors.Join(os.Rename(path(e.ID), huge), os.Truncate(huge, 64<<20+1)), "")
 	putLetter(t, p, waitingFor(to))
 	_, said := wallettest.Printed(t, func() error { p.RetryAll(t.Context(), false); return nil })
@@ -175,23 +177,6 @@ func TestALetterWaitsWhileTheIdentityOfItsWriterIsMissing(t *testing.T) {
 	}
 }
 
-func TestAnOversizedUnsentEnvelopeIsNotSent(t *testing.T) {
-	p := newPenPals(t, relayOff)
-	p.NoOutbox = true
-	p.sendLater(t, 2)
-	kept, err := filepath.Glob(filepath.Join(p.Mail, "unsent", "*"))
-	if err != nil || len(kept) != 1 {
-		t.Fatalf("unsent has %q, %v; want one file", kept, err)
-	}
-	wallettest.WantError(t, os.Truncate(kept[0], 64<<20+1), "")
-	p.theirs.answer.Store(stored)
-	_, said := wallettest.Printed(t, func() error { return p.letter(2).Run(t.Context()) })
-	if !strings.Contains(said, "too large for a letter") {
-		t.Errorf("send says %q, want that the file is too large", said)
-	}
-	p.wantPosts(t, 2, 2)
-}
-
 func TestSendAndFollowNameAnInterruptedLetter(t *testing.T) {
 	p := newPenPals(t, stored)
 	putLetter(t, p.retrier(), outbox.Letter{State: outbox.Started, Since: time.Now(), To: did.ID(p.To), Name: "bob"})
@@ -206,7 +191,7 @@ func TestSendAndFollowNameAnInterruptedLetter(t *testing.T) {
 }
 
 func TestASendSaysThatItWaitsForAnotherCommand(t *testing.T) {
-	box, id := outbox.In(t.TempDir()), outbox.ID([32]byte{1})
+	box, id := outbox.In(t.TempDir()), idOf(1)
 	for held, want := range map[time.Duration]string{time.Second: "", time.Minute: "another command is sending this message; waiting for it"} {
 		synctest.Test(t, func(t *testing.T) {
 			other, err := box.Lock(id)
@@ -239,10 +224,9 @@ func TestAgeAloneEndsNoOpenLetter(t *testing.T) {
 
 func TestALetterThatAnotherCommandHasChangedIsLeftAlone(t *testing.T) {
 	for change, edit := range map[string]func(*outbox.Letter){
-		"nothing":      func(*outbox.Letter) {},
-		"its state":    func(l *outbox.Letter) { l.State = outbox.Sent },
-		"its envelope": func(l *outbox.Letter) { l.Draft = false },
-		"its time":     func(l *outbox.Letter) { l.Since = l.Since.Add(time.Hour) },
+		"nothing":   func(*outbox.Letter) {},
+		"its state": func(l *outbox.Letter) { l.State = outbox.Sent },
+		"its time":  func(l *outbox.Letter) { l.Since = l.Since.Add(time.Hour) },
 	} {
 		p, l := Retrier{notify: notice.Print, mail: t.TempDir()}, outbox.Letter{State: outbox.Waiting, Since: time.Unix(1e9, 0), To: "did:x:bob", Draft: true}
 		listed := putLetter(t, p, l)
@@ -257,24 +241,15 @@ func TestALetterThatAnotherCommandHasChangedIsLeftAlone(t *testing.T) {
 }
 
 func TestSendSaysThatALetterWaitsOnlyIfItIsSaved(t *testing.T) {
-	for saves, want := range map[bool]string{true: "the message waits in the outbox", false: "it cannot wait in the outbox"} {
-		p := Retrier{notify: notice.Print, mail: t.TempDir()}
-		slot, err := outbox.In(p.mail).Lock(outbox.ID([32]byte{1}))
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(slot.Unlock)
-		if !saves { // a folder has the name of the letter
-			wallettest.WantError(t, os.Mkdir(filepath.Join(string(outbox.In(p.mail)), outbox.ID([32]byte{1})), 0o700), "")
-		}
-		o := ownLetter{mail: inbox.Inbox(p.mail),
-			options: outbox.Options{Anonymous: true}, slot: slot,
-			letter: outbox.Letter{State: outbox.Started, Since: time.Now(), To: "did:x:bob"}, envelope: []byte("{}")}
-		wallettest.WantError(t, o.conclude(t.Context(), try{err: cli.Temporary(errors.New("the relay is off"))}), want)
-		if got := statesIn(p); saves && got != outbox.Waiting {
-			t.Errorf("the letter is %q, want %q", got, outbox.Waiting)
-		}
-	}
+	u := newUploading(t, 1)
+	u.answerWith(func(request) answer { // a folder takes the name of the state file
+		wallettest.WantError(t, os.Mkdir(outbox.In(u.Mail).Files(u.letters(t)[0].ID)[1], 0o700), "")
+		return mailboxFull
+	})
+	err := u.send(t, Draft{Text: "hi"})
+	wallettest.WantError(t, err, "it cannot wait in the outbox")
+	wallettest.WantTemporary(t, err, true)
+	u.wantFiles(t)
 }
 
 func TestLettersToOthersGoDuringASend(t *testing.T) {
@@ -320,7 +295,7 @@ func TestALateLetterDoesNotFollowAFailedTry(t *testing.T) {
 			}
 			l := waitingFor(to.DID())
 			l.Options.Gatekeeper = strings.Repeat("g", int(i))
-			slot, err := outbox.In(p.mail).Lock(outbox.ID([32]byte{byte(i)}))
+			slot, err := outbox.In(p.mail).Lock(idOf(byte(i)))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
 )
@@ -35,6 +36,7 @@ type try struct {
 	hasMoved bool  // a relay has confirmed a part
 	// delay is how long the attempt blocked the command, excluding the backoffs and earlier rounds of --retry.
 	delay time.Duration
+	wait  time.Duration // before another attempt of this command; it may be transport.Never
 
 	interrupted  bool
 	bySend       bool // made by the letter's own send command, not by the Retrier
@@ -47,22 +49,22 @@ func settle(l outbox.Letter, t try, now time.Time) outbox.Letter {
 	failure := transport.FailureIn(t.err)
 	switch {
 	case t.err == nil:
-		return ended(l, outbox.Sent, "", now)
+		return ended(l, outbox.Sent, nil, now)
 	case t.interrupted, errors.Is(t.err, outbox.ErrCancelled):
 		return l
 	case isUseless(t.err):
-		return ended(l, outbox.GivenUp, t.err.Error(), now)
-	case l.State == outbox.Started && !cli.IsTemporary(t.err),
+		return ended(l, outbox.GivenUp, t.err, now)
+	case l.State != outbox.Waiting && !cli.IsTemporary(t.err),
 		failure.Verdict == verdict.RefusedForGood && !t.otherOptions,
 		errors.Is(t.err, errTooLate):
-		return givenUp(l, t.err.Error(), now)
+		return givenUp(l, t.err, now)
 	case now.After(l.Until()) && !t.bySend && mayBeLast(t.err):
-		return givenUp(l, fmt.Sprintf("it has waited for seven days, and its last try has failed: %v", t.err), now)
+		return givenUp(l, fmt.Errorf("it has waited for seven days, and its last try has failed: %w", t.err), now)
 	}
 	// Another reason needs a write to the disk, so a try that has only failed as before keeps the first one.
 	isNewlyTooLarge := t.tooLarge && !l.TooLarge
 	if t.bySend || isUntried(l) || isNewlyTooLarge || t.hasMoved || t.doubtful || isUnfit(t.err) {
-		l.Reason = t.err.Error()
+		l = withReason(l, t.err)
 	}
 	l.State = outbox.Waiting
 	l.TooLarge = l.TooLarge || t.tooLarge
@@ -79,22 +81,34 @@ func settle(l outbox.Letter, t try, now time.Time) outbox.Letter {
 	return l
 }
 
+// withReason returns l with err as its reason.
+func withReason(l outbox.Letter, err error) outbox.Letter {
+	if l.Reason, l.Brief = err.Error(), notice.Brief(err); l.Brief == l.Reason {
+		l.Brief = ""
+	}
+	return l
+}
+
 // isUntried reports whether a letter has been left to the Retrier, and has had no attempt yet.
 func isUntried(l outbox.Letter) bool { return l.Upload != nil && l.Reason == "" }
 
 // ended returns what the outbox remembers of a letter that has ended, and whose content is of no further use.
-func ended(l outbox.Letter, state outbox.State, reason string, now time.Time) outbox.Letter {
-	return outbox.Letter{ID: l.ID, State: state, Since: now, Identity: l.Identity, To: l.To, Name: l.Name, Reason: reason}
+func ended(l outbox.Letter, state outbox.State, why error, now time.Time) outbox.Letter {
+	l = outbox.Letter{ID: l.ID, State: state, Since: now, Place: l.Place, Identity: l.Identity, To: l.To, Name: l.Name}
+	if why == nil {
+		return l
+	}
+	return withReason(l, why)
 }
 
 // givenUp returns a letter that has ended, and keeps its content, which may be the only copy of a file. A new try posts all its parts.
-func givenUp(l outbox.Letter, reason string, now time.Time) outbox.Letter {
-	l.State, l.Since, l.Reason, l.NextTry = outbox.GivenUp, now, reason, time.Time{}
+func givenUp(l outbox.Letter, why error, now time.Time) outbox.Letter {
+	l.State, l.Since, l.NextTry = outbox.GivenUp, now, time.Time{}
 	if l.Upload != nil {
 		unconfirmed := *l.Upload
 		l.Upload, unconfirmed.Progress = &unconfirmed, nil
 	}
-	return l
+	return withReason(l, why)
 }
 
 // mayBeLast reports whether err may end an expired letter. A missing identity does not. Neither does an out-of-date

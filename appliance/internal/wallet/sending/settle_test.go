@@ -7,15 +7,16 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+	"uuid"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
@@ -34,7 +35,7 @@ func TestOnlyALargeLetterThatIsRefusedForNowPauses(t *testing.T) {
 	} {
 		to, posts := answering(t, tt.status, "")
 		p := Retrier{notify: notice.Print, mail: t.TempDir()}
-		slot, err := outbox.In(p.mail).Lock(outbox.ID([32]byte{1}))
+		slot, err := outbox.In(p.mail).Lock(idOf(1))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -81,10 +82,9 @@ func TestASlowLookupPausesTheLetterOfASend(t *testing.T) {
 	p := newPenPals(t, relayOff)
 	s := p.letter(1)
 	to, _ := s.writer().Recipient(s.To)
-	c, err := s.writer().letterSender(t.Context(), to)
-	wallettest.WantError(t, err, "")
-	o := ownLetter{letterSender: c, draft: Draft{Text: "hello"}, to: to, mail: inbox.Inbox(s.Mail), lookupTime: longSilence}
-	o.party, o.errLookup = c.partyOf(to.DID)
+	o, err := s.writer().address(t.Context(), to)
+	wallettest.WantError(t, cmp.Or(err, o.take(Draft{Text: "hello"})), "")
+	o.lookupTime = longSilence
 	wallettest.WantTemporary(t, o.send(t.Context(), p.retrier()), true)
 	p.theirs.takePosts()
 	p.read(t)
@@ -237,6 +237,7 @@ func wantFate(t *testing.T, path string, s Send, want fate) error {
 		t.Errorf("%s, a first send: got %+v, want %+v; the error is %v", path, got, wantFirst, first)
 	}
 	if want != waits { // otherwise it waits already, without a pause
+		os.RemoveAll(string(outbox.In(s.Mail)))
 		leave(t, s)
 	}
 	_, said := wallettest.Printed(t, func() error { p.RetryAll(t.Context(), false); return nil })
@@ -260,15 +261,16 @@ func leave(t *testing.T, s Send) {
 	t.Helper()
 	to, err := s.writer().Recipient(s.To)
 	c, senderErr := s.writer().letterSender(t.Context(), to)
-	slot, slotErr := outbox.In(s.Mail).Lock(outbox.ID(Draft{Text: *s.Text}.fingerprint(outbox.Labels{}).digest(c.from(), did.Party{ID: to.DID})))
+	slot, slotErr := outbox.In(s.Mail).Lock(uuid.NewV4().String())
 	if err := cmp.Or(err, senderErr, slotErr); err != nil {
 		t.Fatal(err)
 	}
 	defer slot.Unlock()
 	party, err := c.partyOf(to.DID)
 	wallettest.WantError(t, err, "")
-	envelope, _, err := c.encrypt(Draft{Text: *s.Text}, party, nil)
+	envelope, err := c.encrypt(Draft{Text: *s.Text}, party, nil)
 	wallettest.WantError(t, err, "")
-	l := outbox.Letter{State: outbox.Waiting, Since: time.Now(), Identity: c.Identity.DID(), To: to.DID, Options: c.options}
+	l := outbox.Letter{State: outbox.Waiting, Since: time.Now(), Place: time.Now().UnixMicro(), Identity: c.Identity.DID(), To: to.DID, Options: c.options}
+	l.Digest = Draft{Text: *s.Text}.digest(outbox.Labels{}, c.from(), did.Party{ID: to.DID})
 	wallettest.WantError(t, slot.Save(l, envelope), "")
 }

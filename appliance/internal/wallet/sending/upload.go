@@ -5,11 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
@@ -30,6 +28,7 @@ const (
 
 var (
 	errTooLate = errors.New("it has waited for seven days, after which its recipient no longer keeps the first parts")
+	errNotRaw  = errors.New("its files are encrypted in a form that only holdmail opens, and the recipient has last fetched with another program: it goes once they run holdmail read")
 	errTooSlow = errors.New("the upload takes longer than the relay keeps its first parts")
 )
 
@@ -49,43 +48,27 @@ type uploader struct {
 	// end ends the upload at all relays.
 	end context.CancelCauseFunc
 	// command ends only with the command. The post of the letter is not broken off otherwise, so that its outcome is known.
-	command     context.Context
-	hasMoved    bool // a relay has confirmed a part
-	needsReseal bool // a relay would take the letter if its parts were not raw
-	isLast      bool // the letter had expired before its upload began, and this is its last try
-
-	mu        sync.Mutex // held while the progress is changed or saved
-	isUnsaved bool       // the progress has changed
+	command   context.Context
+	deadline  time.Time // zero for none
+	hasMoved  bool      // a relay has confirmed a part
+	isUnsaved bool      // the progress has changed
 }
 
 // upload makes one try for a letter in parts.
-func (p *parcel) upload(ctx context.Context) try {
-	if p.leavesUpload {
-		return try{}
-	}
-	t, needsReseal := p.uploadAsItIs(ctx)
-	if !needsReseal {
-		return t
-	}
-	if err := p.reseal(ctx); err != nil {
-		t.err = cli.Temporary(cli.Interrupted(ctx, err))
-		return t
-	}
-	t, _ = p.uploadAsItIs(ctx)
-	return t
-}
-
-// uploadAsItIs begins with the relay that has most of the parts.
-func (p *parcel) uploadAsItIs(command context.Context) (_ try, needsReseal bool) {
-	if p.letter.Upload.Progress == nil {
-		p.letter.Upload.Progress = outbox.Progress{}
+func (p *parcel) upload(command context.Context) try {
+	if err := p.slot.CheckParts(); err != nil {
+		return try{err: err}
 	}
 	ctx, end := context.WithCancelCause(command)
-	u := uploader{parcel: p, Upload: p.letter.Upload, end: end, command: command, isLast: p.isLastTry() && len(p.letter.Upload.Progress) == 0}
-	for uri, r := range p.relays {
-		if r.flight.has.Parts > 0 { // from the head start
-			u.record(uri)
-		}
+	u := uploader{parcel: p, Upload: p.letter.Upload, end: end, command: command}
+	if u.HasBegun() || !p.letter.IsExpired() { // otherwise this is its last try
+		u.deadline = p.letter.Until()
+	}
+	if u.Progress == nil {
+		u.Progress = outbox.Progress{}
+	}
+	if isLong(p.letter) {
+		defer p.retrier.letOvertake(command, entry{Letter: p.letter})()
 	}
 	var watching sync.WaitGroup
 	defer watching.Wait()
@@ -96,20 +79,19 @@ func (p *parcel) uploadAsItIs(command context.Context) (_ try, needsReseal bool)
 			u.saveProgress()
 		}
 	})
-	defer p.retrier.letOvertake(command, entry{Letter: p.letter})()
 	u.task = p.Notify.Begin("sending", u.Bytes)
 	defer u.task.End()
 	u.task.Move("sending", u.Uploaded())
-	defer u.saveProgress()
 
-	routes := slices.Clone(p.party.Routes)
-	slices.SortStableFunc(routes, func(a, b did.Route) int { return cmp.Compare(u.Progress[b.URI].Parts, u.Progress[a.URI].Parts) })
-	t := p.overRoutes(ctx, routes, p.retrier.Silences, func(route did.Route) try { return u.postAll(ctx, route) })
+	t := p.overRoutes(ctx, func(r *relay) try { return u.postAll(ctx, r) })
+	if t.err != nil {
+		u.saveProgress()
+	}
 	if isUnfit(t.err) { // the error page of a proxy, or a relay that cannot read its store, looks the same
 		t.err = cli.Temporary(t.err)
 	}
 	t.hasMoved = u.hasMoved
-	return t, u.needsReseal && t.err != nil && ctx.Err() == nil
+	return t
 }
 
 // check ends the upload if it is cancelled or too late.
@@ -117,7 +99,7 @@ func (u *uploader) check() {
 	switch err := u.slot.CheckParts(); {
 	case err != nil:
 		u.fail(err)
-	case u.letter.IsExpired() && !u.isLast:
+	case !u.deadline.IsZero() && time.Now().After(u.deadline):
 		u.end(errTooLate)
 	}
 }
@@ -135,24 +117,20 @@ func (u *uploader) saveProgress() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.isUnsaved {
-		u.slot.SaveProgress(u.Progress)
+		u.update()
 		u.isUnsaved = false
 	}
 }
 
 // postAll posts all that a relay lacks. The delay of the result is that of the last call.
-func (u *uploader) postAll(ctx context.Context, route did.Route) try {
-	f := &u.relayOf(route).flight
-	f.has = u.Progress[route.URI]
-	defer func() {
-		f.stop()
-		u.record(route.URI)
-		f.has = outbox.Confirmed{} // the letter may get other parts
-	}()
-	t := timed(func() error { return u.checkOffer(ctx, route) })
+func (u *uploader) postAll(ctx context.Context, r *relay) try {
+	r.flight.has = u.Progress[r.URI]
+	defer u.record(r)
+	defer r.flight.stop()
+	t := timed(func() error { return u.checkOffer(ctx, r) })
 	for isSent := false; t.err == nil && !isSent; {
-		t = u.patiently(ctx, route, func() (err error) {
-			isSent, err = u.postNext(ctx, route)
+		t = u.patiently(ctx, r, func() (err error) {
+			isSent, err = u.postNext(ctx, r)
 			return err
 		})
 	}
@@ -160,74 +138,77 @@ func (u *uploader) postAll(ctx context.Context, route did.Route) try {
 }
 
 // checkOffer returns an error unless a relay takes the parts as they are.
-func (u *uploader) checkOffer(ctx context.Context, route did.Route) error {
-	offer, err := u.offerOf(ctx, route)
+func (u *uploader) checkOffer(ctx context.Context, r *relay) error {
+	offer, err := u.offerOf(ctx, r)
 	if err != nil {
 		return err
 	}
-	offer.RawParts = offer.RawParts && u.IsRaw
-	if err := checkRoom(offer, route, u.Bytes); err != nil || offer.RawParts == u.IsRaw {
-		return err
+	if u.IsRaw && !offer.RawParts && takesParts(offer) {
+		return unfit{errNotRaw}
 	}
-	u.taker, u.needsReseal = u.relayOf(route), true
-	return unfit{errNotRaw}
+	offer.RawParts = u.IsRaw
+	return checkRoom(offer, r, u.Bytes)
 }
 
 // record copies what a relay has confirmed from its flight into the progress.
-func (u *uploader) record(uri string) {
+func (u *uploader) record(r *relay) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if has := u.relays[uri].flight.has; has != u.Progress[uri] {
+	if has := r.flight.has; has != u.Progress[r.URI] {
 		u.hasMoved = u.hasMoved || has.Parts > 0
-		u.Progress[uri], u.isUnsaved = has, true
+		u.Progress[r.URI], u.isUnsaved = has, true
 	}
 }
 
 // patiently repeats a post while the rate limit refuses it, and for the time of --retry after any other temporary error.
-func (u *uploader) patiently(ctx context.Context, route did.Route, post func() error) (last try) {
-	once := func() error {
+func (u *uploader) patiently(ctx context.Context, r *relay, post func() error) (last try) {
+	sender := u.Sender
+	sender.Until = time.Time{}
+	err := sender.Retry(ctx, func() (time.Duration, error) {
 		for waited := time.Duration(0); ; waited += rateLimitPause {
 			last = timed(post)
 			if !u.isPatient || !transport.FailureIn(last.err).RateLimited || waited >= maxRateLimitWait {
-				return last.err
+				sender.Until = cmp.Or(sender.Until, time.Now().Add(u.retry)) // the time of the first post does not count
+				return last.wait, last.err
 			}
-			u.task.Move("waiting for the relay's rate limit", u.BytesIn(u.Progress[route.URI].Parts))
+			u.task.Move("waiting for the relay's rate limit", u.BytesIn(r.flight.has.Parts))
 			if err := times.Sleep(ctx, rateLimitPause); err != nil {
-				return err
+				return 0, err
 			}
 		}
-	}
-	first, sender := once(), u.letterSender
-	sender.Until = time.Now().Add(u.retry) // the time of the upload itself does not count
-	last.err = sender.retryAfter(ctx, first, once)
+	})
+	last.err = err
 	return last
 }
 
 // postNext posts the first envelope that a relay lacks. isSent means that the relay has confirmed the letter.
-func (u *uploader) postNext(ctx context.Context, route did.Route) (isSent bool, err error) {
+func (u *uploader) postNext(ctx context.Context, r *relay) (isSent bool, err error) {
 	if u.check(); ctx.Err() != nil {
 		return false, context.Cause(ctx)
 	}
-	r, has := u.relayOf(route), u.Progress[route.URI]
+	has := r.flight.has
 	switch {
 	case has.Parts > 0 && time.Since(has.Since).Abs() >= maxPartAge(*r.offer):
-		return false, u.restart(route, errTooSlow)
+		return false, u.restart(r, errTooSlow)
 	case has.Parts == len(u.Parts):
-		_, err = r.line.SendAfter(u.task.Upload(u.command, u.Bytes, u.Bytes), u.envelope, has.Receipt)
+		err = u.postMessage(func() error {
+			_, err := r.line.SendAfter(u.task.Upload(u.command, u.Bytes, u.Bytes), u.envelope, has.Receipt)
+			return err
+		})
 		isSent = err == nil
 	default:
-		err = u.postPart(ctx, route)
+		err = u.postPart(ctx, r)
 	}
 	if errors.Is(err, transport.ErrPartsLost) {
-		return false, u.restart(route, err)
+		return false, u.restart(r, err)
 	}
 	return isSent, err
 }
 
 // postPart returns once a relay has answered the post of the part after those that it has. Later ones are under way by then,
 // unless it has failed.
-func (u *uploader) postPart(ctx context.Context, route did.Route) error {
-	f := &u.relayOf(route).flight
+func (u *uploader) postPart(ctx context.Context, r *relay) error {
+	f := &r.flight
 	f.fill(ctx, u.slot, *u.Upload)
 	for hasEnded := false; !hasEnded; {
 		u.task.Move("sending", f.written(u.Upload))
@@ -235,8 +216,6 @@ func (u *uploader) postPart(ctx context.Context, route did.Route) error {
 		case <-f.firstEnded():
 			hasEnded = true
 		case <-time.After(progressInterval):
-		case <-ctx.Done(): // the posts of the head start end only with the command
-			return context.Cause(ctx)
 		}
 	}
 	err := f.takeFirst()
@@ -247,7 +226,7 @@ func (u *uploader) postPart(ctx context.Context, route did.Route) error {
 	if err != nil {
 		return err
 	}
-	u.record(route.URI)
+	u.record(r)
 	if f.has.Parts%partsPerSave == 0 {
 		u.saveProgress()
 	}
@@ -255,13 +234,12 @@ func (u *uploader) postPart(ctx context.Context, route did.Route) error {
 }
 
 // restart makes all parts go to a relay again. The second time in a try, it returns an error with the reason instead.
-func (u *uploader) restart(route did.Route, why error) error {
-	r := u.relayOf(route)
+func (u *uploader) restart(r *relay, why error) error {
 	if r.restarts++; r.restarts > 1 {
-		return unfit{fmt.Errorf("%w (%s)", why, relayAt(route))}
+		return unfit{fmt.Errorf("%w (%s)", why, relayAt(r))}
 	}
 	r.flight.stop()
 	r.flight.has = outbox.Confirmed{}
-	u.record(route.URI)
+	u.record(r)
 	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -198,12 +197,12 @@ func TestAMessageThatIsGivenUpCanBeTriedAgainWithoutItsFiles(t *testing.T) {
 }
 
 func TestThePartsOfAMessageThatIsGivenUpGoWithItsEntry(t *testing.T) {
-	for _, end := range []func(uploading, entry){
-		func(u uploading, _ entry) {
+	for _, end := range []func(uploading){
+		func(u uploading) {
 			command(t, func(ctx context.Context) error { return u.retrier().Cancel(ctx, []string{allGivenUp}) })
 		},
-		func(u uploading, e entry) {
-			os.Chtimes(e.box.File(e.ID), time.Time{}, time.Now().Add(-outbox.TTL-time.Minute))
+		func(u uploading) {
+			editAll(t, u.Mail, func(l *outbox.Letter) { l.Since = l.Since.Add(-outbox.TTL) })
 			u.read(t)
 		},
 	} {
@@ -211,7 +210,7 @@ func TestThePartsOfAMessageThatIsGivenUpGoWithItsEntry(t *testing.T) {
 		u.leaveUpload(t, album("hi", 3), 2)
 		u.expire(t)
 		u.read(t)
-		end(u, u.retrier().entries()[0])
+		end(u)
 		u.wantFiles(t)
 	}
 }
@@ -319,6 +318,7 @@ func (u uploading) stall(t *testing.T) (stalled <-chan struct{}, release func())
 func TestAWaitingTextOvertakesARunningUpload(t *testing.T) {
 	u, video, text := newUploading(t, 1), album("video", 9), Draft{Text: "hi"}
 	u.leaveUpload(t, video, 1)
+	u.makeLarge(t)
 	stalled, release := u.stall(t)
 	_, err := command(t, func(ctx context.Context) error {
 		var meanwhile sync.WaitGroup
@@ -427,9 +427,7 @@ func TestAFileThatChangesLeavesNothing(t *testing.T) {
 		return io.NopCloser(strings.NewReader(strings.Repeat("x", (MaxWholeBytes+1)/readings/readings/readings))), nil
 	})
 	wallettest.WantError(t, u.send(t, d), "has changed")
-	if kinds, arrivals := u.take(); strings.TrimRight(kinds, "p") != "g" || len(arrivals) > 0 {
-		t.Errorf("the relay had the requests %q and got %d messages; want nothing but the first parts", kinds, len(arrivals))
-	}
+	u.want(t, "g")
 	u.wantFiles(t)
 }
 
@@ -473,25 +471,25 @@ func TestHowLongAnEnvelopeOfAnUploadIsRepeated(t *testing.T) {
 	limited, off := cli.Temporary(transport.Failure{RateLimited: true}), cli.Temporary(errors.New("off"))
 	for _, tt := range []struct {
 		name       string
-		p          parcel
+		p          *parcel
 		err        error
 		failures   int32
 		posts      int32
 		took, last time.Duration
 	}{
-		{"the rate limit", parcel{isPatient: true}, limited, 3, 4, 4*time.Minute + 45*time.Second, time.Minute},
-		{"a rate limit without an end", parcel{isPatient: true}, limited, 1000, 41, 41*time.Minute + maxRateLimitWait, time.Minute},
-		{"a command that has other work", parcel{}, limited, 3, 1, time.Minute, time.Minute},
-		{"--retry after a slow post", parcel{retry: 10 * time.Second}, off, 1, 2, 2*time.Minute + time.Second, time.Minute},
+		{"the rate limit", &parcel{isPatient: true}, limited, 3, 4, 4*time.Minute + 45*time.Second, time.Minute},
+		{"a rate limit without an end", &parcel{isPatient: true}, limited, 1000, 41, 41*time.Minute + maxRateLimitWait, time.Minute},
+		{"a command that has other work", &parcel{}, limited, 3, 1, time.Minute, time.Minute},
+		{"--retry after a slow post", &parcel{retry: 10 * time.Second}, off, 1, 2, 2*time.Minute + time.Second, time.Minute},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			tt.p.Pause = func(ctx context.Context, d time.Duration, _ error) error { return times.Sleep(ctx, d) }
-			u := uploader{parcel: &tt.p, Upload: &outbox.Upload{Parts: []outbox.Part{{Size: 1}}}}
+			u := uploader{parcel: tt.p, Upload: &outbox.Upload{Parts: []outbox.Part{{Size: 1}}}}
 			u.task = notice.Func(notice.Print).Begin("sending", 1)
 			defer u.task.End()
 			var posts atomic.Int32
 			start := time.Now()
-			got := u.patiently(t.Context(), did.Route{}, func() error {
+			got := u.patiently(t.Context(), new(relay), func() error {
 				if time.Sleep(time.Minute); posts.Add(1) > tt.failures {
 					return nil
 				}
@@ -504,12 +502,14 @@ func TestHowLongAnEnvelopeOfAnUploadIsRepeated(t *testing.T) {
 	}
 }
 
-func TestOlderReleasesFindNoRecipientInALetterWithParts(t *testing.T) {
-	u := newUploading(t, 1)
-	u.leaveUpload(t, album("hi", 2), 1)
-	e := u.retrier().entries()[0]
-	saved, err := os.ReadFile(e.box.File(e.ID))
-	if line, _, _ := strings.Cut(string(saved), "\n"); err != nil || strings.Contains(line, `"to"`) || e.To != u.owner.DID() {
-		t.Errorf(`the letter to %s is %s, %v; want its recipient, but not as "to"`, e.To, line, err)
-	}
+func TestATextDoesNotOvertakeAPhotoInParts(t *testing.T) {
+	u, photo, text := newUploading(t, 1), draftWith("look", snapshotBytes), Draft{Text: "that was Ben"}
+	u.offer = rawOffer
+	u.answerAll(relayOff)
+	wallettest.WantTemporary(t, u.send(t, photo), true)
+	wallettest.WantTemporary(t, u.send(t, text), true)
+	u.answerAll(answer{})
+	u.take()
+	wallettest.WantError(t, u.sendWaiting(t), "")
+	u.want(t, "gpplt", photo, text)
 }

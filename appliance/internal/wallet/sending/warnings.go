@@ -77,7 +77,7 @@ func (p Retrier) givenUpTexts(entries []entry) []string {
 
 // withCancelAdvice adds the cancel command to the error of a waiting letter that may never be accepted.
 func (p Retrier) withCancelAdvice(err error, e entry) error {
-	return fmt.Errorf("%w; to end its tries, run: %s", err, p.cancelCommand(e))
+	return notice.WithAdvice(err, "; to end its tries, run: "+p.cancelCommand(e))
 }
 
 // revivalAdvice returns the clause that says how to try a given-up letter again, or "" if that is not possible.

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -67,33 +66,11 @@ func TestACopyThatKeepsAWrongStateIsNamed(t *testing.T) {
 	if err != nil || len(copies) != 1 {
 		t.Fatalf("the copies are %v, %v; want one", copies, err)
 	}
-	nextName := filepath.Join(filepath.Dir(copies[0].Path), copies[0].Name+"-sent-"+e.ID)
+	nextName := filepath.Join(string(sent.In(p.Mail)), copies[0].Name+"-sent")
 	wallettest.WantError(t, os.Mkdir(nextName, 0o700), "")
 	p.theirs.answer.Store(stored)
-	wallettest.WantSaid(t, p.read(t), "your copy of a message may show a wrong state")
-}
-
-func TestOnAFullDiskTheCopyMakesRoomForItsLetter(t *testing.T) {
-	p := newPenPals(t, stored)
-	to, err := p.writer().Recipient(p.To)
-	wallettest.WantError(t, err, "")
-	o, err := p.writer().address(t.Context(), to)
-	if err != nil {
-		t.Fatal(err)
-	}
-	o.at = entry{ID: outbox.ID([32]byte{1}), box: outbox.In(p.Mail), notify: notice.Print}
-	o.keepCopy()
-	for _, step := range []struct {
-		err     error
-		warning string
-	}{{syscall.EIO, ""}, {syscall.ENOSPC, "no copy of this message is kept"}} {
-		var gave bool
-		_, said := wallettest.Printed(t, func() error { gave = o.removeCopyIfFull(step.err); return nil })
-		wallettest.WantSaid(t, said, step.warning)
-		if want := step.warning != ""; gave != want || o.at.copy().HasCopy() == want {
-			t.Errorf("%v: gave room = %v, has a copy = %v; want %v and %v", step.err, gave, o.at.copy().HasCopy(), want, !want)
-		}
-	}
+	_, said := wallettest.Printed(t, func() error { return p.letter(1).Run(t.Context()) })
+	wallettest.WantSaid(t, said, "your copy of a message may show a wrong state")
 }
 
 func TestOnlyAPersonIsRemindedOfLettersThatWereGivenUp(t *testing.T) {
@@ -103,7 +80,7 @@ func TestOnlyAPersonIsRemindedOfLettersThatWereGivenUp(t *testing.T) {
 		return said
 	}
 	put := func(n byte, state outbox.State, daysAgo int) {
-		slot, err := outbox.In(p.mail).Lock(outbox.ID([32]byte{n}))
+		slot, err := outbox.In(p.mail).Lock(idOf(n))
 		wallettest.WantError(t, err, "")
 		defer slot.Unlock()
 		wallettest.WantError(t, slot.Save(outbox.Letter{State: state, Since: time.Now().AddDate(0, 0, -daysAgo), To: "did:x:bob"}, []byte("{}")), "")

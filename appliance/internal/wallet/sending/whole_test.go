@@ -2,21 +2,21 @@ package sending
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
 
-// snapshotBytes is too much for a proxy with its defaults, needs no offer, and makes two parts.
+// snapshotBytes is too much for a proxy with its defaults, fits one envelope, and makes two parts.
 const snapshotBytes = 1e6
 
 func (u uploading) expire(t *testing.T) {
@@ -46,112 +46,22 @@ func TestAnEnvelopeThatIsRefusedForItsSizeGoesInParts(t *testing.T) {
 	}
 }
 
-func TestAWaitingEnvelopeGoesInPartsWithoutItsFiles(t *testing.T) {
-	for name, tt := range map[string]struct {
-		isAnonymous bool
-		proof       didcrypt.Proof
-	}{"proved": {false, didcrypt.Proved}, "anonymous": {true, didcrypt.Unproved}} {
-		t.Run(name, func(t *testing.T) {
-			u, d := newUploading(t, 1), album("hi", 2)
-			u.Anonymous, d.Thread = tt.isAnonymous, "thread"
-			u.answerAll(answer{status: -relayOff.status}) // it opens the envelope, as if it were lost afterwards
-			wallettest.WantTemporary(t, u.send(t, d), true)
-			_, first := u.take()
-			u.answerAll(proxyLimit, 'w')
-			u.read(t)
-			if got, want := u.arrivals[0], first[0].Message; got.Proof != tt.proof || got.Message.ID != want.ID || got.Message.Thread != "thread" || !got.Message.Created.Equal(want.Created) {
-				t.Errorf("the message in parts is %+v, want the proof %d and the headers of %+v", got.Opened, tt.proof, want)
-			}
-			if u.requests[len(u.requests)-1].repeats != first[0].digest {
-				t.Error("the message in parts does not name the envelope that may have arrived")
-			}
-			u.want(t, "wgppl", d)
-			u.wantFiles(t, "")
-		})
-	}
-}
-
-// A reader recognizes the envelopes of one message by its id.
-func TestWithoutAnIdentityARepeatKeepsTheIDOfItsMessageInParts(t *testing.T) {
-	t.Setenv("HOME", t.TempDir())
-	u, d := newUploading(t, 1), album("hi", 2)
-	u.Identity, u.Anonymous = "", true
-	u.answerAll(answer{status: -relayOff.status})
-	wallettest.WantTemporary(t, u.send(t, d), true)
-	_, first := u.take()
-	u.answerAll(proxyLimit, 'w')
-	wallettest.WantError(t, u.send(t, d), "")
-	if got, want := u.arrivals[0], first[0]; got.Message.ID != want.Message.ID || got.repeats != want.digest {
-		t.Errorf("the message in parts has the id %s and names %x, want %s and %x", got.Message.ID, got.repeats, want.Message.ID, want.digest)
-	}
-}
-
-func TestAnEnvelopeThatCannotGoInPartsHoldsUpNoLargerOneThatCan(t *testing.T) {
-	u, d := newUploading(t, 1), album("hi", 2)
-	u.answerAll(relayOff)
-	wallettest.WantTemporary(t, u.send(t, Draft{Text: "a text"}), true)
-	wallettest.WantTemporary(t, u.send(t, d), true)
-	u.take()
-	u.answerAll(proxyLimit, 't', 'w')
-	u.read(t)
-	if _, got := u.take(); len(got) != 1 || !got[0].is(d) {
-		t.Errorf("%d messages have arrived, want only the one with the files", len(got))
-	}
-}
-
-func TestAProxyThatCutsLargePostsGetsParts(t *testing.T) {
-	for name, cut := range map[string]func() answer{
-		"with a 502":   func() answer { return relayOff },
-		"with a reset": func() answer { panic(http.ErrAbortHandler) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			u, photo := newUploading(t, 1), draftWith("look", snapshotBytes)
-			u.answerWith(func(q request) answer {
-				if q.kind == 'w' {
-					return cut()
-				}
-				return answer{}
-			})
-			wallettest.WantError(t, u.send(t, photo), "")
-			u.want(t, "wewegppl", photo)
-
-			u.change(func() { u.offer = "" })
-			err := u.send(t, photo)
-			wallettest.WantError(t, err, "may be too large for a proxy")
-			wallettest.WantTemporary(t, err, true)
-			if !u.retrier().entries()[0].TooLarge {
-				t.Error("the photo holds up smaller messages")
-			}
-		})
-	}
-}
-
-func TestAnOutageOrOneLostAnswerSplitsNoEnvelope(t *testing.T) {
+func TestOneLostAnswerIsNoRefusalOfTheSize(t *testing.T) {
 	photo := draftWith("look", snapshotBytes)
 	for _, status := range []int{408, 500, 502, 504} {
 		u := newUploading(t, 1)
-		u.answerAll(answer{status: status})
-		wallettest.WantTemporary(t, u.send(t, photo), true)
-		u.answerWith(func(q request) answer {
-			if len(u.requests) == 3 {
-				return answer{status: -status}
-			}
-			return answer{}
-		})
-		wallettest.WantError(t, u.sendWaiting(t), "")
-		if u.requests[0].digest != u.requests[len(u.requests)-1].digest {
-			t.Errorf("%d: the retry has posted other bytes", status)
-		}
-		u.want(t, "we"+"wew", photo, photo)
+		u.answerWith(func(request) answer { return map[bool]answer{true: {status: -status}}[len(u.requests) == 2] })
+		wallettest.WantError(t, u.send(t, photo), "")
+		u.wantOneEnvelope(t)
 	}
 }
 
 func TestAFallbackThatTakesOnlyPartsGetsThem(t *testing.T) {
-	u, d := newUploading(t, 2), draftWith("hi", 10, 20)
+	u, d := newUploading(t, 2), draftWith("hi", snapshotBytes)
 	u.answerAll(relayOff)
 	u.relays[1].answerAll(proxyLimit, 'w')
 	wallettest.WantError(t, u.send(t, d), "")
-	u.relays[1].want(t, "wgppl", d)
+	u.relays[1].want(t, "gwppl", d)
 }
 
 func TestAPhotoWaitsUntilARelayShowsWhatItTakes(t *testing.T) {
@@ -167,10 +77,10 @@ func TestAPhotoWaitsUntilARelayShowsWhatItTakes(t *testing.T) {
 			u.want(t, tt.requests)
 			u.edit(t, func(l *outbox.Letter) { l.NextTry = time.Time{} })
 			e := u.retrier().entries()[0]
-			before, _ := os.Stat(e.box.File(e.ID))
+			before, _ := os.Stat(e.box.Files(e.ID)[0])
 			wallettest.WantTemporary(t, u.sendWaiting(t), true)
 			u.want(t, tt.requests)
-			if after, _ := os.Stat(e.box.File(e.ID)); tt.outage != rateLimited && !os.SameFile(before, after) {
+			if after, _ := os.Stat(e.box.Files(e.ID)[0]); tt.outage != rateLimited && !os.SameFile(before, after) {
 				t.Error("a try in vain has saved the letter again")
 			}
 
@@ -242,16 +152,6 @@ func TestWithoutTheOutboxARepeatChoosesTheShapeAgain(t *testing.T) {
 	u.answerAll(answer{})
 	wallettest.WantError(t, u.send(t, photo), "")
 	u.want(t, "ge"+"gppppppl", photo)
-
-	d := album("hi", 2)
-	u.answerAll(relayOff)
-	wallettest.WantTemporary(t, u.send(t, d), true)
-	u.answerAll(proxyLimit, 'w')
-	wallettest.WantError(t, u.send(t, d), "")
-	if u.requests[0].digest != u.requests[1].digest {
-		t.Error("the repeat has posted other bytes")
-	}
-	u.want(t, "w"+"wgppl", d)
 }
 
 func TestAnAgentThatFailsEveryQueryGetsItsPhotoAtOnce(t *testing.T) {
@@ -280,7 +180,8 @@ func TestASealedDraftIsSavedWholeBeforeItIsPosted(t *testing.T) {
 	u, d := newUploading(t, 1), album("hi", 2)
 	_, err := command(t, func(ctx context.Context) error {
 		o, _ := u.writer().address(ctx, contacts.Contact{DID: u.owner.DID()})
-		o.draft, o.errLookup = d, cli.Temporary(context.DeadlineExceeded)
+		o.take(d)
+		o.known = &try{err: cli.Temporary(context.DeadlineExceeded)}
 		return o.send(ctx, u.retrier())
 	})
 	wallettest.WantTemporary(t, err, true)
@@ -294,51 +195,101 @@ func TestASealedDraftIsSavedWholeBeforeItIsPosted(t *testing.T) {
 	u.want(t, "wgppl", d)
 }
 
-func TestTheOutboxHasNoKeyInTheClear(t *testing.T) {
-	u := newUploading(t, 1)
-	u.answerAll(relayOff)
-	wallettest.WantTemporary(t, u.send(t, album("hi", 2)), true)
-	other := parcel{letter: u.retrier().entries()[0].Letter,
-		Identity: u.owner}
-	if _, err := other.reopen(); err == nil || !strings.Contains(err.Error(), "other keys") {
-		t.Errorf("another identity gets the error %v, want one about its keys", err)
+// wantOneEnvelope fails the test unless all that has arrived since the last call has the same bytes.
+func (f *formRelay) wantOneEnvelope(t *testing.T) {
+	t.Helper()
+	kinds, arrivals := f.take()
+	if distinct := slices.CompactFunc(arrivals, func(a, b arrival) bool { return a.digest == b.digest }); len(distinct) != 1 {
+		t.Errorf("after the requests %q the recipient sees %d messages, want one", kinds, len(distinct))
 	}
 }
 
-func TestAMessageThatFitsOnlyWithoutItsTimesGoesWithoutThem(t *testing.T) {
-	for name, tt := range map[string]struct {
-		excess    int64
-		hasWaited bool
-		requests  string
-	}{"at once": {60, false, "wgw"}, "from the outbox": {60, true, "wgw"}, "too large anyway": {500, false, "wg"}} {
+func TestAnEnvelopeThatMayHaveArrivedKeepsItsBytes(t *testing.T) {
+	for name, offer := range map[string]string{"plain": roomyOffer, "coded": `{"uploadLimit":5242880,"room":1e9,"encodings":["x-unbase64"]}`} {
 		t.Run(name, func(t *testing.T) {
-			u, d := newUploading(t, 1), draftWith("hi", 10, 20)
-			d.files[0].modified, d.files[1].modified = time.Unix(1.6e9, 0), time.Unix(1.7e9, 0)
-			u.offer = `{"uploadLimit":5242880,"room":0}`
-			send := func() error { return u.send(t, d) }
-			if tt.hasWaited {
-				u.answerAll(relayOff)
-				wallettest.WantTemporary(t, send(), true)
-				u.take()
-				send = func() error { return u.sendWaiting(t) }
-			}
-			var limit int64
+			u, photo := newUploading(t, 1), draftWith("look", snapshotBytes)
+			u.offer = offer
 			u.answerWith(func(q request) answer {
-				if q.kind == 'w' && limit == 0 {
-					limit = q.ContentLength - tt.excess
-				}
-				if q.ContentLength <= limit {
+				switch {
+				case q.kind == 'g':
 					return answer{}
+				case len(u.requests) == 2:
+					return answer{status: -relayOff.status}
 				}
-				return answer{status: http.StatusRequestEntityTooLarge, header: fmt.Sprintf("Holdmail-Refused-By: upload=%d", limit)}
+				return proxyLimit
 			})
-			if tt.requests == "wg" {
-				wallettest.WantError(t, send(), "too large")
-				u.want(t, tt.requests)
-				return
-			}
-			wallettest.WantError(t, send(), "")
+			u.send(t, photo)
+			u.send(t, photo)
+			u.read(t)
+			u.answerAll(answer{})
+			wallettest.WantError(t, u.send(t, photo), "")
+			u.wantOneEnvelope(t)
+		})
+	}
+}
+
+func TestAMessageThatAProxyCutsOffSaysWhyAndHoldsUpNoOther(t *testing.T) {
+	for name, cut := range map[string]func() answer{
+		"with a 502":   func() answer { return relayOff },
+		"with a reset": func() answer { panic(http.ErrAbortHandler) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			u, photo, larger := newUploading(t, 1), draftWith("look", snapshotBytes), draftWith("more", 2*snapshotBytes)
+			u.answerWith(func(q request) answer {
+				if q.kind == 'w' {
+					return cut()
+				}
+				return answer{}
+			})
+			err := u.send(t, photo)
+			wallettest.WantError(t, err, "may be too large for a proxy")
+			wallettest.WantTemporary(t, err, true)
+			u.change(func() { u.offer = rawOffer })
+			wallettest.WantError(t, u.send(t, larger), "")
+			u.want(t, "gwewe"+"gwewe"+"ppppl", larger)
+		})
+	}
+}
+
+func TestWithoutAnIdentityARepeatShapesAMessageThatWasNeverPosted(t *testing.T) {
+	t.Setenv("HOME", t.TempDir())
+	u, photo := newUploading(t, 1), draftWith("look", photoBytes)
+	u.Identity, u.Anonymous = "", true
+	u.answerAll(relayOff)
+	wallettest.WantTemporary(t, u.send(t, photo), true)
+	u.answerAll(proxyLimit, 'w')
+	wallettest.WantTemporary(t, u.sendWaiting(t), true)
+	wallettest.WantError(t, u.send(t, photo), "")
+	u.want(t, "ge"+"w"+"gppppppl", photo)
+}
+
+func TestWhichFilesGoInRawParts(t *testing.T) {
+	small := func(count int) []int { return slices.Repeat([]int{20_000}, count) }
+	for name, tt := range map[string]struct {
+		sizes    []int
+		requests string
+	}{
+		"an envelope below 1 MB":      {[]int{550_000}, "w"},
+		"one above that":              {[]int{570_000}, "gppl"},
+		"a photo and its small files": {append(small(15), 2e6), "gppppl"},
+		"many small files":            {small(100), "gw"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			u, d := newUploading(t, 1), draftWith("look", tt.sizes...)
+			u.offer = rawOffer
+			wallettest.WantError(t, u.send(t, d), "")
 			u.want(t, tt.requests, d)
 		})
 	}
+}
+
+func TestAPhotoGoesWholeIfItCannotGoInParts(t *testing.T) {
+	u, photo := newUploading(t, 1), draftWith("look", snapshotBytes)
+	u.offer = rawOffer
+	long := draftWith(strings.Repeat("x", 800_000), 1000)
+	wallettest.WantError(t, u.send(t, long), "")
+	u.want(t, "gw", long)
+	u.Mail = filepath.Join(u.Identity, "below a file")
+	wallettest.WantError(t, u.send(t, photo), "")
+	u.want(t, "gw", photo)
 }

@@ -2,14 +2,13 @@
 // wait in the outbox again.
 //
 // A letter is a message with its delivery state. A repeat is a send, without --again, of the same content and labels as
-// the newest message to that recipient while no relay has confirmed it, or as one that was interrupted. docs/dev/wallet.md
+// the newest message to that recipient while no relay has confirmed it. docs/dev/wallet.md
 // follows a send from its arguments to its exit code, and lists a letter's states. The package fetches no mail, and reads
 // neither arguments nor standard input. It prints nothing: the front gets each warning through the Notify of its flags.
 package sending
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -97,14 +96,11 @@ func (w Writer) Send(ctx context.Context, to contacts.Contact, compose func() (D
 	if err != nil {
 		return err
 	}
-	if w.Again {
-		o.draft.salt = rand.Text()
-	}
 	return o.send(ctx, NewRetrier(w.CorrespondentFlags))
 }
 
 // take makes d the draft of the letter, or returns an error if it has too many files.
-func (o *ownLetter) take(d Draft) error {
+func (o *outgoing) take(d Draft) error {
 	if o.options.Anonymous {
 		d.removeTimes()
 	}
@@ -113,10 +109,10 @@ func (o *ownLetter) take(d Draft) error {
 }
 
 // Submission is a new message, as with --again, before its files are read. The caller may simply drop it.
-type Submission struct{ o *ownLetter }
+type Submission struct{ o *outgoing }
 
 // Prepare looks the recipient up, and returns an error if the draft cannot be sent. For large files it asks the recipient's
-// relay. ctx must also last for Submit. id is a new UUID for the message and its copy, or "" for any.
+// relay. ctx must also last for Submit. id is a new UUID for the message, its letter and its copy, or "" for any.
 func (w Writer) Prepare(ctx context.Context, id string, to contacts.Contact, d Draft) (Submission, error) {
 	switch {
 	case d.IsEmpty():
@@ -124,12 +120,12 @@ func (w Writer) Prepare(ctx context.Context, id string, to contacts.Contact, d D
 	case len(d.Text) > MaxWholeBytes:
 		return Submission{}, ErrDraftSize
 	}
+	w.Again, d.id = true, id
 	o, err := w.address(ctx, to)
 	if err != nil {
 		return Submission{}, err
 	}
 	defer o.hangUp()
-	d.id, d.salt = id, rand.Text()
 	if err := o.take(d); err != nil {
 		return Submission{}, err
 	}
@@ -141,30 +137,32 @@ func (w Writer) Prepare(ctx context.Context, id string, to contacts.Contact, d D
 	return Submission{o}, nil
 }
 
-// Submit reads the files, and sends the message. Call it at most once. The state is sent.Sent, sent.Waiting, or
-// sent.NotSent with the reason as the error. A message in parts is only saved, and waits without an error, unless
-// the Writer has NoOutbox. The caller must run Retrier.Follow meanwhile.
+// Submit reads the files, and sends the message. Call it at most once. The state is sent.Sent, sent.Waiting if the outbox
+// shows the message, sent.NotSent, or sent.Unknown if it may have arrived. A long upload is only saved, and waits without an
+// error, unless the Writer has NoOutbox. The caller must run Retrier.Follow meanwhile.
 func (s Submission) Submit(ctx context.Context) (sent.State, error) {
 	o := s.o
 	err := o.send(ctx, o.retrier)
-	saved, _ := o.at.box.Letter(o.at.ID) // a temporary error alone does not prove that the letter waits
+	saved, _ := o.box.Letter(o.letter.ID) // a temporary error alone does not prove that the letter waits
 	switch {
 	case o.letter.State == outbox.Sent || saved.State == outbox.Sent:
 		return sent.Sent, nil
-	case saved.IsOpen() || err == nil:
+	case saved.IsOpen() || saved.IsRevivable() || err == nil:
 		return sent.Waiting, err
+	case o.letter.MayHaveArrived():
+		return sent.Unknown, err
 	}
 	return sent.NotSent, err
 }
 
 // address resolves the recipient, and returns a letter without its draft. It returns an error if the recipient cannot
-// receive letters. A temporary lookup failure is not returned, but kept in errLookup, so that the letter can be queued.
-func (w Writer) address(ctx context.Context, to contacts.Contact) (*ownLetter, error) {
+// receive letters. A temporary lookup failure is not returned, but counts as the first attempt, so that the letter can be queued.
+func (w Writer) address(ctx context.Context, to contacts.Contact) (*outgoing, error) {
 	c, err := w.letterSender(ctx, to)
 	if err != nil {
 		return nil, err
 	}
-	o := &ownLetter{letterSender: c, isPatient: true, retry: time.Duration(w.Retry) * time.Second, to: to, noOutbox: w.NoOutbox, noCopy: w.NoCopy}
+	o := &outgoing{letterSender: c, isPatient: true, retry: time.Duration(w.Retry) * time.Second, to: to, flags: w.LetterFlags}
 	if o.book, err = w.ReadBook(); err != nil && len(o.book.List) > 0 { // an unreadable contact list was already reported by Writer.Recipient
 		w.Notify.Warn("%v", err)
 	}
@@ -172,13 +170,18 @@ func (w Writer) address(ctx context.Context, to contacts.Contact) (*ownLetter, e
 	if left, ok := o.book.ByFormer(to.DID); ok {
 		w.Notify.Warn("the message goes to a former DID of %s, and not to the present one", left.Name)
 	}
-	start := time.Now()
-	o.party, o.errLookup = c.forLookup(ctx, NewRetrier(w.CorrespondentFlags), to.DID).partyOf(to.DID)
-	o.lookupTime = time.Since(start)
-	if o.errLookup != nil && (ctx.Err() != nil || !cli.IsTemporary(o.errLookup)) {
-		return nil, cli.Interrupted(ctx, o.errLookup)
+	lookup := timed(func() (err error) {
+		o.party, err = c.forLookup(ctx, NewRetrier(w.CorrespondentFlags), to.DID).partyOf(to.DID)
+		return err
+	})
+	if o.lookupTime = lookup.delay; lookup.err != nil {
+		if ctx.Err() != nil || !cli.IsTemporary(lookup.err) {
+			return nil, cli.Interrupted(ctx, lookup.err)
+		}
+		o.known = &lookup
 	}
-	o.mail, err = w.Inbox()
+	mail, err := w.Inbox()
+	o.box = outbox.In(string(mail))
 	return o, err
 }
 

@@ -263,11 +263,11 @@ func TestTheSameTextInAnotherThreadIsNoRepeat(t *testing.T) {
 	}
 }
 
-// Release 6 gave this id to its letter.
-func TestALetterWithoutAThreadKeepsItsID(t *testing.T) {
+// Release 6 gave this digest to its letter, as its id.
+func TestALetterWithoutAThreadKeepsItsDigest(t *testing.T) {
 	const want = "e44b677a48868b25be2e8815faf676c002097ba9e024063c4a18b165167ec5f8"
 	d := Draft{id: "1", fromPrior: "a.b.c", Text: "hi"}
-	if got := outbox.ID(d.fingerprint(outbox.Labels{}).digest("", did.Party{ID: "did:peer:2.Ez6LSbysY2xFMRpGMhb7tFTLMpeuPRaqaWM1yECx2AtzE3KCc.SeyJ0IjoiZG0iLCJzIjp7InVyaSI6Imh0dHA6Ly8xMjcuMC4wLjE6MSJ9fQ"})); got != want {
+	if got := d.digest(outbox.Labels{}, "", did.Party{ID: "did:peer:2.Ez6LSbysY2xFMRpGMhb7tFTLMpeuPRaqaWM1yECx2AtzE3KCc.SeyJ0IjoiZG0iLCJzIjp7InVyaSI6Imh0dHA6Ly8xMjcuMC4wLjE6MSJ9fQ"}); got != want {
 		t.Errorf("the id is %s, want %s", got, want)
 	}
 }
@@ -280,7 +280,7 @@ func TestASealedDraftKeepsItsHeaders(t *testing.T) {
 	wallettest.WantError(t, err, "")
 	d, err := c.unseal(sealed)
 	wallettest.WantError(t, err, "")
-	envelope, _, err := c.encrypt(d, to, nil)
+	envelope, err := c.encrypt(d, to, nil)
 	wallettest.WantError(t, err, "")
 	opened, err := didcrypt.Open(envelope, wallet.SecretsOf(ben.Identity), did.ID.Party)
 	if m := opened.Message; err != nil || m.ID != "1" || m.Thread != "2" || m.FromPrior != "a.b.c" || opened.Proof != didcrypt.Proved {

@@ -17,6 +17,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
+	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/storage/durable"
 )
@@ -28,9 +29,6 @@ const (
 	maxFile = 8 << 20
 	// copyType is the type of the message that a copy is stored as.
 	copyType = "holdmail/sent-copy/1"
-
-	// repeatTime is how long the same text counts as a repeat of a letter that has failed at its first try.
-	repeatTime = 24 * time.Hour
 	// unfinishedMark begins the name of a file that is still being written.
 	unfinishedMark = ".new-"
 )
@@ -108,7 +106,7 @@ func (c Copy) shortened() Copy {
 }
 
 // Slot is the place for the copy of one letter in the outbox. Its user must have the lock of that letter. All methods
-// but Keep and Open do nothing if the letter has no copy.
+// but Keep, Start and Open do nothing if the letter has no copy.
 type Slot struct {
 	folder Folder
 	letter string
@@ -142,29 +140,9 @@ func (s Slot) Open(secrets []didcrypt.Secret) (Copy, error) {
 	return Entry{Path: s.folder.pathOf(n)}.Open(secrets)
 }
 
-// Begin prepares the slot for a new letter. last is the state of the letter that the outbox has had with this id, or
-// Unknown. The new letter takes over the copy of a first try that has just failed, so that a repeated command has one copy.
-func (s Slot) Begin(last State) error {
-	s.folder.tidy()
-	n, ok := s.find()
-	if !ok {
-		return nil
-	}
-	if (n.state == Refused || n.state == NotSent) && last == Unknown && time.Since(n.written) <= repeatTime {
-		return s.folder.rename(n, name{pair: n.pair, written: time.Now(), state: Unknown, letter: n.letter})
-	}
-	return s.Close(last)
-}
-
-// Keep saves the copy of a letter, with one sync. If the letter has a copy, Keep replaces only its content.
+// Keep saves the copy of a letter that has none, with one sync.
 func (s Slot) Keep(c Copy, from *identity.Identity, to did.ID) error {
-	// The outbox has made the mail folder. These two are not worth a sync.
-	for _, folder := range []string{string(s.folder), s.folder.pending()} {
-		if err := owned.Mkdir(folder); err != nil && !errors.Is(err, fs.ErrExist) {
-			return err
-		}
-	}
-	u, err := s.write(c, from, to)
+	u, err := s.Start(c, from, to)
 	if err != nil {
 		return err
 	}
@@ -178,21 +156,15 @@ type Unfinished struct {
 }
 
 // Start does the first half of Keep, for a caller that is about to sync the letter. A file system with a journal then
-// records both files in one commit, which spares an SD card two scattered writes. Start returns nil if anything fails,
-// and if there has never been a copy. Keep then makes the folders, or reports the error.
-func (s Slot) Start(c Copy, from *identity.Identity, to did.ID) *Unfinished {
-	u, err := s.write(c, from, to)
-	if err != nil {
-		return nil
+// records both files in one commit, which spares an SD card two scattered writes.
+func (s Slot) Start(c Copy, from *identity.Identity, to did.ID) (*Unfinished, error) {
+	// The outbox has made the mail folder. These two are not worth a sync.
+	for _, folder := range []string{string(s.folder), s.folder.pending()} {
+		if err := owned.Mkdir(folder); err != nil && !errors.Is(err, fs.ErrExist) {
+			return nil, err
+		}
 	}
-	if writeOut(u.file) != nil {
-		u.Discard()
-		return nil
-	}
-	return u
-}
-
-func (s Slot) write(c Copy, from *identity.Identity, to did.ID) (*Unfinished, error) {
+	s.folder.tidy()
 	body, err := json.Marshal(c.shortened())
 	if err != nil {
 		return nil, err
@@ -201,16 +173,14 @@ func (s Slot) write(c Copy, from *identity.Identity, to did.ID) (*Unfinished, er
 	if err != nil {
 		return nil, err
 	}
-	n, ok := s.find()
-	if !ok {
-		n = name{pair: pairOf(from.DID(), to), written: time.Now(), state: Unknown, letter: s.letter}
-	}
+	n := name{pair: pairOf(from.DID(), to), written: time.Now(), state: Unknown, letter: s.letter}
 	f, err := owned.OpenFile(filepath.Join(s.folder.pending(), unfinishedMark+s.letter), os.O_WRONLY|os.O_TRUNC)
 	if err != nil {
 		return nil, err
 	}
 	u := &Unfinished{f, s.folder.pathOf(n)}
-	if _, err := f.Write(sealed); err != nil {
+	_, err = f.Write(sealed)
+	if err := cmp.Or(err, writeOut(f)); err != nil {
 		u.Discard()
 		return nil, err
 	}
@@ -229,7 +199,7 @@ func (u *Unfinished) Finish() error {
 	return err
 }
 
-// Discard removes the file. An earlier copy of the letter stays.
+// Discard removes the file.
 func (u *Unfinished) Discard() {
 	u.file.Close()
 	os.Remove(u.file.Name()) // tidy removes one that stays
@@ -244,34 +214,17 @@ func (s Slot) Remove() error {
 	return durable.Remove(s.folder.pathOf(n))
 }
 
-// End records how a letter has ended, while a repeat of its command may still follow.
-func (s Slot) End(state State) error { return s.record(state, s.letter) }
-
-// Reopen undoes End for a letter that waits again.
-func (s Slot) Reopen() error {
+// Close records how a letter has ended that leaves the outbox.
+func (s Slot) Close(state State) error {
 	n, ok := s.find()
 	if !ok {
 		return nil
 	}
-	next := n
-	next.state = Unknown
-	return s.folder.rename(n, next)
+	return s.folder.close(n, state)
 }
 
-// Close records how a letter has ended that the outbox no longer has. The same text then gets another copy.
-func (s Slot) Close(state State) error { return s.record(state, "") }
-
-func (s Slot) record(state State, letter string) error {
-	n, ok := s.find()
-	if !ok {
-		return nil
-	}
-	next := n
-	next.letter = letter
-	if !n.isFinal() && state != Unknown {
-		next.state = state
-	}
-	return s.folder.rename(n, next)
+func (f Folder) close(n name, state State) error {
+	return durable.Rename(f.pathOf(n), f.pathOf(name{pair: n.pair, written: n.written, state: state}))
 }
 
 func (f Folder) pathOf(n name) string {
@@ -281,27 +234,15 @@ func (f Folder) pathOf(n name) string {
 	return filepath.Join(f.pending(), n.String())
 }
 
-func (f Folder) rename(from, to name) error {
-	if from.String() == to.String() {
-		return nil
-	}
-	return durable.Rename(f.pathOf(from), f.pathOf(to))
-}
-
-// tidy moves the copies out of pending/ that the outbox lacks and that are too old for a repeat. It also removes what
-// killed commands have left. A later call makes up for a failure.
+// tidy removes from pending/ what killed commands have left there. A later call makes up for a failure.
 func (f Folder) tidy() {
+	box := f.outbox()
+	isGone := func(id string) bool { return !paths.Exists(box.Files(id)[0]) && !box.IsBusy(id) }
 	files, _ := os.ReadDir(f.pending())
 	for _, file := range files {
-		if n, ok := parseName(file.Name()); ok && time.Since(n.written) > repeatTime {
-			if _, err := f.outbox().Letter(n.letter); errors.Is(err, fs.ErrNotExist) && !f.outbox().IsBusy(n.letter) {
-				f.rename(n, name{pair: n.pair, written: n.written, state: n.state})
-			}
-		}
-		if !strings.HasPrefix(file.Name(), unfinishedMark) {
-			continue
-		}
-		if stat, err := file.Info(); err == nil && time.Since(stat.ModTime()) > repeatTime {
+		if n, ok := parseName(file.Name()); ok && isGone(n.letter) {
+			f.close(n, n.state)
+		} else if id, ok := strings.CutPrefix(file.Name(), unfinishedMark); ok && !box.IsBusy(id) {
 			os.Remove(filepath.Join(f.pending(), file.Name()))
 		}
 	}

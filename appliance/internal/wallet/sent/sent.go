@@ -1,8 +1,7 @@
 // Package sent keeps a sender's encrypted copies of letters, and remembers who was told of a new address.
 //
-// A copy is one file. Its name has a hash of both parties, its time and its state, so that a list opens no file and a
-// new state costs no sync. While the outbox has the letter, the copy is in pending/, and its name also has the letter's id.
-// That id is a hash of the text, so the name loses it afterwards.
+// A copy is one file. Its name has a hash of both parties, its time and its last state, so that a list opens no file.
+// While the outbox has the letter, and so knows its state, the copy is in pending/, and its name also has the letter's id.
 //
 // The package sends nothing, and knows no contacts.
 package sent
@@ -40,15 +39,15 @@ const (
 	Expired State = "expired"
 	// Interrupted means that the letter goes only if its command is repeated. It may have arrived.
 	Interrupted State = "interrupted"
-	// Refused means that the first try has failed for a reason that does not pass.
+	// Refused means that the first try has failed for a reason that does not pass. The letter has not arrived.
 	Refused State = "refused"
-	// NotSent means that the first try has failed, and that the letter has not gone into the outbox.
+	// NotSent means that the first try has failed, and that the letter has neither arrived nor gone into the outbox.
 	NotSent State = "not sent"
 	// GivenUp means that the outbox has ended its tries. The letter may have arrived.
 	GivenUp State = "given up"
 	// Cancelled means that the sender has removed the letter from the outbox.
 	Cancelled State = "cancelled"
-	// Unknown means that the letter has left the outbox without a record, as it does with an older release.
+	// Unknown means that the letter has left the outbox without a record. It may have arrived.
 	Unknown State = "unknown"
 )
 
@@ -200,8 +199,8 @@ func (n name) String() string {
 }
 
 func parseName(text string) (n name, ok bool) {
-	parts := strings.Split(text, "-")
-	if len(parts) < 3 || len(parts) > 4 {
+	parts := strings.SplitN(text, "-", 4)
+	if len(parts) < 3 {
 		return name{}, false
 	}
 	micros, err := strconv.ParseInt(parts[1], 10, 64)
@@ -231,25 +230,17 @@ func (n name) entry(folder string, to did.ID) Entry {
 	return Entry{Name: n.stem(), Path: filepath.Join(folder, n.String()), To: to, Written: n.written, State: n.state, Letter: n.letter}
 }
 
-// isFinal reports whether the state stays, whatever the outbox says of a letter with the same text.
-func (n name) isFinal() bool { return n.state == Sent || n.state == GivenUp }
-
-// stateIn returns the state of a pending copy, and any letter that explains it. The outbox decides, because an older
-// release changes only that.
+// stateIn returns the state of a pending copy, and any letter that explains it.
 func (n name) stateIn(box outbox.Outbox) (State, outbox.Letter) {
 	l, err := box.Letter(n.letter)
-	if err != nil {
-		return n.state, outbox.Letter{}
-	}
-	state := StateOf(l)
 	switch {
-	case n.isFinal() && state != n.state:
+	case err != nil:
 		return n.state, outbox.Letter{}
 	case box.IsSending(l):
-		l.Reason = ""
+		l.Reason, l.Brief = "", ""
 		return Sending, l
 	}
-	return state, l
+	return StateOf(l), l
 }
 
 // StateOf returns the state of a letter in the outbox, if no command is at work on it. It is Unknown for the zero Letter.

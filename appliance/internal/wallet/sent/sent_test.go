@@ -10,12 +10,13 @@ import (
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
 
 const ben, bensNext, cat did.ID = "did:web:ben.example", "did:web:ben.example:next", "did:web:cat.example"
+
+const anID = "01000000-0000-4000-8000-000000000000"
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -35,7 +36,7 @@ func newWriter(t *testing.T, mail string) writer {
 	return writer{self, sent.In(mail)}
 }
 
-func (w writer) slot() sent.Slot { return w.folder.Slot(outbox.ID([32]byte{1})) }
+func (w writer) slot() sent.Slot { return w.folder.Slot(anID) }
 
 func (w writer) send(t *testing.T, to did.ID, c sent.Copy) {
 	t.Helper()
@@ -113,8 +114,8 @@ func TestACopyIsEncryptedAndCutAtACharacter(t *testing.T) {
 			t.Errorf("a text of %d bytes: got %d bytes, cut = %v, %v; want %d, %v", len(text), len(got.Text), got.Cut, err, len(want.Text), want.Cut)
 		}
 		stored, err := os.ReadFile(e.Path)
-		if err != nil || bytes.Contains(stored, []byte("secret")) || strings.Contains(e.Path, outbox.ID([32]byte{1})) {
-			t.Errorf("%s reveals the text or its hash, or cannot be read: %v", e.Path, err)
+		if err != nil || bytes.Contains(stored, []byte("secret")) || strings.Contains(e.Path, anID) {
+			t.Errorf("%s reveals the text or its id, or cannot be read: %v", e.Path, err)
 		}
 	}
 }

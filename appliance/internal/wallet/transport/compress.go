@@ -32,7 +32,7 @@ func (l *Line) postCompressed(ctx context.Context, c call, envelope []byte, head
 	if second.err == nil {
 		l.takesCoding.Store(false)
 	}
-	second.unsent = false // the first body may have arrived
+	second.followsDoubt = FailureIn(first.result()).MayHaveArrived
 	return second
 }
 

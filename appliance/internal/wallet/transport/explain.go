@@ -8,6 +8,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 )
 
 // remedied is the error with advice that package client returns when a relay refuses the sender's DID.
@@ -40,7 +41,8 @@ func (c call) explain(v verdict.Verdict) error {
 	case !answered:
 		return fmt.Errorf("%s cannot be reached: %w", c.relay(), c.err)
 	case isTooLarge(answer):
-		return fmt.Errorf("the message is too large for %s: encrypted, it is %d bytes; %s", c.relay(), c.size.posted, c.size.whatFits(answer))
+		fits, advice := c.size.whatFits(answer)
+		return notice.WithAdvice(fmt.Errorf("the message is too large for %s: encrypted, it is %d bytes; %s", c.relay(), c.size.posted, fits), advice)
 	case v == verdict.RefusedForGood:
 		return fmt.Errorf("%s refused the message (%s)", c.relay(), quote(answer))
 	case v == verdict.RefusedForNow || client.Temporary(answer):
@@ -62,8 +64,8 @@ func (c call) explainDelay(answer *client.Error) error {
 	case deliveryFailed:
 		return fmt.Errorf("%s gives no reason (%s): it is down, or its delivery has failed and a tunnel has replaced its answer", c.relay(), quote(answer))
 	case answer.Limit == "space": // its Retry-After only throttles clients, so it is not shown
-		return fmt.Errorf("%s has no room for the message until the recipient reads the mail that waits (429: mailbox full); "+
-			"a smaller one may fit, and its operator can raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and ARCHON_DIDCOMM_MAX_TOTAL_BYTES", c.relay())
+		err := fmt.Errorf("%s has no room for the message until the recipient reads the mail that waits (429: mailbox full); a smaller one may fit", c.relay())
+		return notice.WithAdvice(err, ", and its operator can raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and ARCHON_DIDCOMM_MAX_TOTAL_BYTES")
 	case c.passedOn && !answer.ByRelay && answer.Status == http.StatusTooManyRequests: // an older relay names no limit
 		return fmt.Errorf("%s cannot take the message now (%s): it is busy, or the mailbox is full until the recipient reads the mail", c.relay(), quote(answer))
 	case answer.RetryAfter > 0:

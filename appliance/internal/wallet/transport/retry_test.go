@@ -3,9 +3,7 @@ package transport
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -31,10 +29,10 @@ func TestNoRetryBeginsAfterItsTime(t *testing.T) {
 			start := time.Now()
 			way := Sender{Until: start.Add(tt.left), Pause: func(ctx context.Context, d time.Duration, _ error) error { return times.Sleep(ctx, d) }}
 			var got []time.Duration
-			way.Retry(t.Context(), func() error {
+			way.Retry(t.Context(), func() (time.Duration, error) {
 				got = append(got, time.Since(start))
 				time.Sleep(tt.takes)
-				return cli.Temporary(errors.New("down"))
+				return 0, cli.Temporary(errors.New("down"))
 			})
 			if !slices.Equal(got, tt.want) {
 				t.Errorf("%s: tries began at %v, want %v", tt.name, got, tt.want)
@@ -46,45 +44,11 @@ func TestNoRetryBeginsAfterItsTime(t *testing.T) {
 func TestAnInterruptedTryEndsWithTheInterruption(t *testing.T) {
 	interrupted := errors.New("interrupted")
 	ctx, stop := context.WithCancelCause(t.Context())
-	err := Sender{}.Retry(ctx, func() error {
+	err := new(Sender).Retry(ctx, func() (time.Duration, error) {
 		stop(interrupted)
-		return cli.Temporary(context.Canceled)
+		return 0, cli.Temporary(context.Canceled)
 	})
 	if !errors.Is(err, interrupted) {
 		t.Errorf("got %v, want %v", err, interrupted)
-	}
-}
-
-func TestEachRoundTriesAllWays(t *testing.T) {
-	down, refused := cli.Temporary(errors.New("down")), errors.New("refused")
-	busy := func(d time.Duration) error { return cli.Temporary(Failure{error: errors.New("busy"), Wait: d}) }
-	for _, tt := range []struct {
-		name string
-		a, b error
-		want string // the way and the second of each try
-	}{
-		{"the first works", nil, down, "a0"},
-		{"the second works", down, nil, "a0 b0"},
-		{"both are down", down, down, "a0 b0 a1 b1 a3 b3 a7 b7"},
-		{"one refuses", refused, down, "a0 b0 b1 b3 b7"},
-		{"one needs Tor", down, cli.Temporary(cli.ErrNoTor), "a0 b0 a1 a3 a7"},
-		{"one asks for a pause", busy(3 * time.Second), down, "a0 b0 b1 a3 b3 a7 b7"},
-		{"both ask for a pause", busy(time.Hour), busy(6 * time.Second), "a0 b0 b6"},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			start := time.Now()
-			s := Sender{Until: start.Add(10 * time.Second), Pause: func(ctx context.Context, d time.Duration, _ error) error { return times.Sleep(ctx, d) }}
-			var got []string
-			try := func(name string, err error) func() error {
-				return func() error {
-					got = append(got, fmt.Sprint(name, time.Since(start).Seconds()))
-					return err
-				}
-			}
-			err := s.Retry(t.Context(), try("a", tt.a), try("b", tt.b))
-			if strings.Join(got, " ") != tt.want || (err == nil) != (tt.a == nil || tt.b == nil) {
-				t.Errorf("%s: %v after the tries %v, want %s", tt.name, err, got, tt.want)
-			}
-		})
 	}
 }

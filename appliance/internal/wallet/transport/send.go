@@ -1,11 +1,10 @@
 package transport
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"math"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
@@ -51,57 +50,33 @@ func (s Sender) conclude(ctx context.Context, c call, envelope []byte) error {
 	return c.result()
 }
 
-// way is the retry state of one function passed to Retry, usually one route.
-type way struct {
-	try  func() error
-	err  error         // the error of the last attempt
-	wait time.Duration // the remainder of err's Retry-After
-	took time.Duration // the duration of the last attempt
-}
+// Never is the wait after a failure that this command cannot expect to pass.
+const Never time.Duration = math.MaxInt64
 
-func (w *way) isSilent() bool { return timedOut(w.err, w.took) }
-
-func (w *way) hasEnded() bool {
-	return !cli.IsTemporary(w.err) || errors.Is(w.err, cli.ErrNoTor)
-}
-
-// Retry calls the functions in order until one succeeds, and otherwise returns the last error. It repeats those with a
-// temporary error in further rounds, with exponential backoff. Each waits for its Retry-After, and those that timed out go
-// last. The first round always runs, no other begins after s.Until, and the deadline interrupts none.
-func (s Sender) Retry(ctx context.Context, tries ...func() error) (err error) {
-	var ways []*way
-	for _, try := range tries {
-		ways = append(ways, &way{try: try})
+// WaitAfter returns how long a call that has failed with err must not be repeated.
+func WaitAfter(err error) time.Duration {
+	if !cli.IsTemporary(err) || errors.Is(err, cli.ErrNoTor) || LacksNode(err) {
+		return Never
 	}
-	var wait time.Duration
+	return FailureIn(err).Wait
+}
+
+// Retry calls round until it succeeds, with exponential backoff and at least the wait that it returns. The first round
+// always runs, no other begins after s.Until, which a round may change, and the deadline interrupts none.
+func (s *Sender) Retry(ctx context.Context, round func() (wait time.Duration, err error)) error {
 	for backoff := time.Second; ; backoff = min(2*backoff, time.Minute) {
-		for _, w := range ways {
-			w.wait -= wait
-			if w.wait > 0 {
-				continue
-			}
-			start := time.Now()
-			err = w.try()
-			if err == nil || ctx.Err() != nil {
-				return cli.Interrupted(ctx, err)
-			}
-			w.err, w.wait, w.took = err, FailureIn(err).Wait, time.Since(start)
+		least, err := round()
+		if !cli.IsTemporary(err) || ctx.Err() != nil {
+			return cli.Interrupted(ctx, err)
 		}
-		ways = silentLast(slices.DeleteFunc(ways, (*way).hasEnded), (*way).isSilent)
-		if len(ways) == 0 {
-			return err
-		}
-		next := slices.MinFunc(ways, func(a, b *way) int { return cmp.Compare(a.wait, b.wait) })
-		left := time.Until(s.Until)
-		wait = backoff
+		left, wait := time.Until(s.Until), backoff
 		if backoff == time.Second { // shorten the first backoff, so that --retry 1 allows a retry
 			wait = min(backoff, (left / 2).Round(time.Millisecond))
 		}
-		wait = max(wait, next.wait)
-		if wait >= left {
+		if wait = max(wait, least); wait >= left {
 			return err
 		}
-		if err := s.Pause(ctx, wait, next.err); err != nil {
+		if err := s.Pause(ctx, wait, err); err != nil {
 			return err
 		}
 	}

@@ -88,7 +88,10 @@ func TestSendFollowsTheAnswers(t *testing.T) {
 			if tt.via {
 				way.Via = url
 			}
-			err := way.Retry(t.Context(), func() error { return way.Send(t.Context(), url, []byte("{}")) })
+			err := way.Retry(t.Context(), func() (time.Duration, error) {
+				err := way.Send(t.Context(), url, []byte("{}"))
+				return WaitAfter(err), err
+			})
 			if (err == nil) != (tt.code == 0) || err != nil && (cli.ExitCode(err) != tt.code || !strings.Contains(err.Error(), tt.reason)) {
 				t.Errorf("Send = %v, want the exit code %d and %q", err, tt.code, tt.reason)
 			}

@@ -57,16 +57,18 @@ func (s *Silences) Order(routes []did.Route) []did.Route {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return silentLast(routes, func(r did.Route) bool { return slices.ContainsFunc(s.relays, isRelay(r.URI)) })
+	var answering, silent []did.Route
+	for _, r := range routes {
+		if slices.ContainsFunc(s.relays, isRelay(r.URI)) {
+			silent = append(silent, r)
+		} else {
+			answering = append(answering, r)
+		}
+	}
+	return append(answering, silent...)
 }
 
 // isRelay returns a predicate that matches relay, which is a URL or a mediator's DID.
 func isRelay(relay string) func(string) bool {
 	return func(other string) bool { return other == relay || SameRelay(other, relay) }
-}
-
-// silentLast returns a copy of ways with the silent ones at the end. Both parts keep their order.
-func silentLast[Way any](ways []Way, isSilent func(Way) bool) []Way {
-	silent := slices.DeleteFunc(slices.Clone(ways), func(w Way) bool { return !isSilent(w) })
-	return append(slices.DeleteFunc(slices.Clone(ways), isSilent), silent...)
 }

@@ -1,16 +1,12 @@
 package transport
 
 import (
-	"context"
 	"io"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/internal/base/times"
-	"github.com/holdmail/holdmail/appliance/internal/cli"
 )
 
 func TestWhichFailuresPutARelayLast(t *testing.T) {
@@ -37,25 +33,4 @@ func TestWhichFailuresPutARelayLast(t *testing.T) {
 			t.Errorf("%s: after a success the order is %v, want %v", name, got, routes)
 		}
 	}
-}
-
-func TestARetryBeginsWithTheRelayThatHasAnswered(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		calls := ""
-		s := Sender{Until: time.Now().Add(time.Minute), Pause: func(ctx context.Context, d time.Duration, _ error) error { return times.Sleep(ctx, d) }}
-		err := s.Retry(t.Context(), func() error {
-			calls += "1"
-			time.Sleep(dialTimeout)
-			return cli.Temporary(io.EOF)
-		}, func() error {
-			calls += "2"
-			if calls == "12" {
-				return cli.Temporary(io.EOF)
-			}
-			return nil
-		})
-		if err != nil || calls != "122" {
-			t.Errorf("called the relays %s, with the error %v; want 122 and none", calls, err)
-		}
-	})
 }

@@ -21,39 +21,27 @@ type messageSize struct {
 	unwrapped int64 // without the forwards for mediators; 0 means the same
 }
 
-// excess returns by how much the message exceeds the limit that a refusal names, or else a usual limit.
-func (m messageSize) excess(refused *client.Error) int64 {
-	for _, limit := range []int64{refused.LimitBytes, usualUploadLimit, usualProxyLimit} {
-		if limit > 0 && limit < m.posted+overhead {
-			return m.posted - limit
-		}
-	}
-	return m.posted
-}
-
-// whatFits tells the sender of a message that is too large how large its files may be, and which setting decides that.
-func (m messageSize) whatFits(refused *client.Error) string {
+// whatFits tells the sender of a message that is too large how large its files may be. The advice names the setting that decides that.
+func (m messageSize) whatFits(refused *client.Error) (fits, advice string) {
 	named := refused.LimitBytes > 0 && refused.LimitBytes < m.posted+overhead // a larger limit cannot be the cause
 	const (
-		upload = "its operator can raise ARCHON_DIDCOMM_UPLOAD_LIMIT"
-		policy = "the recipient can raise max_http_envelope_bytes or max_unchunked_message_bytes in the delivery policy"
-		proxy  = "client_max_body_size of nginx"
+		unnamed = "the refusal names no size: "
+		policy  = "the recipient can raise max_http_envelope_bytes or max_unchunked_message_bytes in the delivery policy"
+		either  = "the operator can raise client_max_body_size of nginx or ARCHON_DIDCOMM_UPLOAD_LIMIT"
 	)
 	switch {
 	case named && refused.Limit == "policy":
-		return m.filesWithin(refused.LimitBytes) + ", and " + policy
+		return m.filesWithin(refused.LimitBytes), ", and " + policy
 	case named:
-		return m.filesWithin(refused.LimitBytes) + ", and " + upload
+		return m.filesWithin(refused.LimitBytes), ", and its operator can raise ARCHON_DIDCOMM_UPLOAD_LIMIT"
 	case refused.Limit == "policy":
-		return "the refusal names no size: try smaller files, or " + policy
+		return unnamed + "try smaller files", ", or " + policy
 	case m.posted > usualUploadLimit:
-		return "the refusal names no size: by default, " + m.filesWithin(usualUploadLimit) + " (ARCHON_DIDCOMM_UPLOAD_LIMIT), and behind a proxy " +
-			m.filesWithin(usualProxyLimit) + " (" + proxy + ")"
+		return unnamed + "by default, " + m.filesWithin(usualUploadLimit) + ", and behind a proxy " + m.filesWithin(usualProxyLimit), "; " + either
 	case m.posted > usualProxyLimit:
-		return "the refusal names no size: behind a proxy with its defaults, " + m.filesWithin(usualProxyLimit) + ", and the operator can raise " +
-			proxy + " or ARCHON_DIDCOMM_UPLOAD_LIMIT"
+		return unnamed + "behind a proxy with its defaults, " + m.filesWithin(usualProxyLimit), ", and " + either
 	}
-	return "the refusal names no size: try smaller files, or the operator can raise ARCHON_DIDCOMM_UPLOAD_LIMIT or " + proxy
+	return unnamed + "try smaller files", ", or " + either
 }
 
 // filesWithin describes the total size of the attachments that fit in a request of limit bytes. A file is encoded in

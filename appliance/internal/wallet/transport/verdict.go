@@ -10,6 +10,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 )
 
 // Failure describes a failed delivery attempt. It is marked as temporary unless the refusal is permanent, the envelope is
@@ -26,11 +27,7 @@ type Failure struct {
 	MayHaveArrived bool
 	// RateLimited means that the relay's rate limit has refused the envelope, so that a pause helps.
 	RateLimited bool
-	// NamesLimit means that the answer has the size limit, as only that of holdmail does.
-	NamesLimit bool
-	// Excess is by how many bytes an envelope that is TooLarge seems to exceed the limit.
-	Excess int64
-	status int // the HTTP status; 0 if there was no response
+	status      int // the HTTP status; 0 if there was no response
 }
 
 // Unwrap returns the underlying error.
@@ -47,8 +44,8 @@ func FailureIn(err error) Failure {
 // AsTooLarge returns the temporary error for a post that has been cut off with err, while smaller ones have passed.
 func AsTooLarge(err error) error {
 	f := FailureIn(err)
-	f.error = fmt.Errorf("%w, but it answers small requests, so the message may be too large for a proxy in front of it; "+
-		"its operator can raise the proxy's limit, such as max_size of Caddy", f.error)
+	f.error = notice.WithAdvice(fmt.Errorf("%w, but it answers small requests, so the message may be too large for a proxy in front of it", f.error),
+		"; its operator can raise the proxy's limit, such as max_size of Caddy")
 	f.TooLarge = true
 	return cli.Temporary(f)
 }
@@ -63,7 +60,9 @@ type call struct {
 	unlisted   string // the remedy, if the sender's own relay keeps no mail for the recipient
 	size       messageSize
 	unsent     bool // no connection was made
-	err        error
+	// followsDoubt means that an earlier post of the same envelope in this call may have arrived.
+	followsDoubt bool
+	err          error
 }
 
 // result returns nil if the envelope is stored, and otherwise a Failure. A malformed or forbidden address gives a plain error.
@@ -77,13 +76,12 @@ func (c call) result() error {
 	if c.err == nil {
 		return nil
 	}
-	f := Failure{TooLarge: isTooLarge(c.err), MayHaveArrived: !c.unsent}
+	f := Failure{TooLarge: isTooLarge(c.err), MayHaveArrived: c.followsDoubt || !c.unsent}
 	if answer, ok := errors.AsType[*client.Error](c.err); ok {
-		f.Verdict, f.status, f.NamesLimit = verdict.Of(answer.Status, answer.ByRelay, answer.RetryAfter), answer.Status, answer.LimitBytes > 0
-		f.Excess = c.size.excess(answer)
+		f.Verdict, f.status = verdict.Of(answer.Status, answer.ByRelay, answer.RetryAfter), answer.Status
 		f.Doubtful = f.Verdict == verdict.NoWord && verdict.MayEnd(answer.Status)
 		isRefusal := f.Verdict != verdict.NoWord || f.Doubtful
-		f.MayHaveArrived = !isRefusal || answer.Status >= http.StatusInternalServerError
+		f.MayHaveArrived = c.followsDoubt || !isRefusal || answer.Status >= http.StatusInternalServerError
 		f.RateLimited = answer.Status == http.StatusTooManyRequests && answer.Message == "Rate limit exceeded"
 		if !f.TooLarge { // a Retry-After on a 413 would also delay smaller letters
 			f.Wait = answer.RetryAfter

@@ -36,7 +36,7 @@ func InRawParts(t testing.TB, to did.ID, name string, content []byte, size int) 
 	party, _ := to.Party() // without it, Seal fails
 	file.Filename = name
 	for piece := range slices.Chunk(content, size) {
-		part, err := (&didcrypt.RawSealer{Key: didcrypt.NewPartsKey(), To: party}).Seal(piece)
+		part, err := (&didcrypt.RawSealer{To: party}).Seal(piece)
 		if err != nil {
 			t.Fatal(err)
 		}

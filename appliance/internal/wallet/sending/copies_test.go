@@ -37,13 +37,9 @@ func (p penPals) wantCopies(t *testing.T, want ...sent.State) {
 	}
 }
 
-// age makes the only letter in the outbox older than any of its states lasts, and returns its path.
-func (p penPals) age(t *testing.T) string {
-	t.Helper()
-	e := p.retrier().entries()[0]
-	path, then := filepath.Join(string(e.box), e.ID), time.Now().Add(-outbox.TTL-time.Hour)
-	wallettest.WantError(t, os.Chtimes(path, then, then), "")
-	return path
+// age makes the letters in the outbox older than any of their states lasts.
+func (p penPals) age(t *testing.T) {
+	editAll(t, p.Mail, func(l *outbox.Letter) { l.Since = l.Since.Add(-outbox.TTL - time.Hour) })
 }
 
 // try sends the same letter each time, to a relay that gives this answer.
@@ -62,15 +58,13 @@ func TestARepeatedCommandHasOneCopy(t *testing.T) {
 		answer answer
 		want   []sent.State
 	}{
-		{closed, []sent.State{sent.Refused}},
-		{closed, []sent.State{sent.Refused}},
 		{relayOff, []sent.State{sent.Waiting}},
 		{relayOff, []sent.State{sent.Waiting}},
 		{stored, []sent.State{sent.Sent}},
-		{stored, []sent.State{sent.Sent, sent.Sent}},
-		{relayOff, []sent.State{sent.Sent, sent.Sent, sent.Waiting}},
-		{closed, []sent.State{sent.Sent, sent.Sent, sent.GivenUp}},
-		{stored, []sent.State{sent.Sent, sent.Sent, sent.GivenUp, sent.Sent}},
+		{closed, []sent.State{sent.Sent, sent.Refused}},
+		{relayOff, []sent.State{sent.Sent, sent.Refused, sent.Waiting}},
+		{closed, []sent.State{sent.Sent, sent.Refused, sent.GivenUp}},
+		{stored, []sent.State{sent.Sent, sent.Refused, sent.Sent}},
 	} {
 		p.try(t, step.answer)
 		p.wantCopies(t, step.want...)
@@ -86,7 +80,8 @@ func TestACopyKeepsItsStateAfterTheOutboxHasForgotten(t *testing.T) {
 		p.theirs.answer.Store(a)
 		p.read(t)
 		p.wantCopies(t, state)
-		os.Remove(p.age(t)) // an older release forgets it like this
+		p.age(t)
+		p.read(t)
 		p.wantCopies(t, state)
 	}
 }
@@ -98,7 +93,8 @@ func TestATextThatTheOutboxHasSentGetsAnotherCopy(t *testing.T) {
 	p.read(t)
 	p.try(t, stored)
 	p.wantCopies(t, sent.Sent, sent.Sent)
-	// The name of a pending copy has a hash of its text.
+	p.age(t)
+	p.read(t)
 	if left, err := os.ReadDir(filepath.Join(string(sent.In(p.Mail)), "pending")); len(left) > 0 || err != nil {
 		t.Errorf("the pending copies are %v, %v; want none", left, err)
 	}
@@ -133,29 +129,6 @@ func TestACopyShowsThatItsSendWasInterrupted(t *testing.T) {
 	p.wantCopies(t, sent.Interrupted)
 	p.try(t, stored)
 	p.wantCopies(t, sent.Sent)
-}
-
-// An older release changes the outbox, and leaves the copy alone.
-func TestACopyClaimsOnlyWhatAnOlderReleaseHasLeft(t *testing.T) {
-	for state, want := range map[outbox.State]sent.State{outbox.Sent: sent.Sent, outbox.GivenUp: sent.GivenUp, "": sent.Unknown} {
-		p := newPenPals(t, relayOff)
-		p.sendLater(t, 1)
-		e := p.retrier().entries()[0]
-		wallettest.WantError(t, withSlot(e, func(slot *outbox.Slot, l outbox.Letter, _ []byte) error {
-			if state == "" {
-				return slot.Remove()
-			}
-			return slot.Save(ended(l, state, "", time.Now()), nil)
-		}), "")
-		p.wantCopies(t, want)
-		if state != "" {
-			p.age(t)
-			p.read(t)
-		}
-		p.wantCopies(t, want)
-		p.try(t, stored)
-		p.wantCopies(t, want, sent.Sent)
-	}
 }
 
 func TestTheCopyOfARepeatStaysWithAnIdentityThatWasReplaced(t *testing.T) {
@@ -204,4 +177,21 @@ func TestACopyThatFailsStopsNoLetter(t *testing.T) {
 	if !strings.Contains(said, "no copy of this message is kept") {
 		t.Errorf("send has said %q, want a warning", said)
 	}
+}
+
+func TestAMessageThatMayHaveArrivedIsGivenUpAndItsRepeatArrivesOnce(t *testing.T) {
+	u, d := newUploading(t, 1), album("pay", 2)
+	u.Retry = 60
+	u.answerWith(func(request) answer {
+		return map[bool]answer{true: {status: -relayOff.status}, false: proxyLimit}[len(u.requests) == 1]
+	})
+	err := u.send(t, d)
+	wallettest.WantError(t, err, "is given up, and may not have arrived")
+	wallettest.WantTemporary(t, err, false)
+	if copies, _ := sent.In(u.Mail).List(u.self(t), u.owner.DID()); len(copies) != 1 || copies[0].State != sent.GivenUp {
+		t.Errorf("the copies are %+v, want one that is given up", copies)
+	}
+	u.answerAll(answer{})
+	wallettest.WantError(t, u.send(t, d), "")
+	u.wantOneEnvelope(t)
 }
