@@ -2,10 +2,10 @@ package e2e
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/tests/proxytest"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 )
 
 // doorState is what a door does with an envelope.
@@ -129,12 +130,23 @@ func (p *penPal) letters(t testing.TB) []string {
 func (p *penPal) age(t testing.TB, d time.Duration) {
 	t.Helper()
 	for _, file := range p.letters(t) {
-		stat, err := os.Stat(file)
-		if err == nil {
-			err = os.Chtimes(file, time.Time{}, stat.ModTime().Add(-d))
+		if filepath.Ext(file) != "" {
+			continue
 		}
-		if err != nil {
-			t.Fatal(err)
+		var slot *outbox.Slot
+		var err error
+		eventually(t, time.Minute, func() (bool, string) {
+			slot, err = outbox.Outbox(filepath.Dir(file)).Lock(filepath.Base(file))
+			return err == nil, fmt.Sprint(err)
+		})
+		if l, _, err := slot.Load(); err == nil { // another command may have removed it
+			if l.Since = l.Since.Add(-d); l.MayHaveArrived() {
+				l.Posted = l.Posted.Add(-d)
+			}
+			if err := slot.Update(l); err != nil {
+				t.Error(err)
+			}
 		}
+		slot.Unlock()
 	}
 }

@@ -6,8 +6,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"os"
-	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -164,16 +162,7 @@ func checkInboxWarnings(t *testing.T, b *tab, look func(*testing.T, string)) {
 	for _, text := range []string{"At noon", "At one"} {
 		outcomeOf(t, ann.command("send", "Ben", text, "--retry", "0"))
 	}
-	letters, _ := filepath.Glob(ann.path("identity.mail/outbox/" + strings.Repeat("?", 64))) // the pattern is valid
-	for _, path := range letters {
-		stat, err := os.Stat(path)
-		if err == nil {
-			err = os.Chtimes(path, time.Time{}, stat.ModTime().AddDate(0, 0, -8))
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
+	ann.age(t, 8*24*time.Hour)
 	command := b.openInbox(t, ann)
 	b.sees(t, "#given-up", "your message to Ben was given up", "At noon", "At one")
 	b.finds(t, warnings, "2")

@@ -15,8 +15,8 @@ func TestAScriptThatRetriesLeavesNothingInTheOutbox(t *testing.T) {
 	f.ann.says(t, 75, toBob("at 10:00", "--no-outbox"), "not put into the outbox")
 	f.ann.env = append(f.ann.env, "HOLDMAIL_SEND_NO_OUTBOX=on")
 	f.ann.says(t, 75, toBob("at 10:05"), "not put into the outbox")
-	if files := f.ann.letters(t); len(files) != 2 || files[1] != files[0]+".followed" {
-		t.Errorf("the outbox has %q, want only the letter that was sent without the flag, and its mark", files)
+	if listed := f.ann.must(t, "outbox"); strings.Count(listed, " bob ") != 1 {
+		t.Errorf("the outbox lists %q, want only the letter that was sent without the flag", listed)
 	}
 
 	f.door.set(doorMute)

@@ -140,7 +140,7 @@ func (s stored) isWhole() bool {
 // its files, because that may pass.
 func (o Outbox) leftovers(id string, l Letter, err error) (files []string) {
 	switch {
-	case errors.Is(err, fs.ErrNotExist) || l.State == Sent:
+	case errors.Is(err, fs.ErrNotExist):
 		files = []string{o.path(id + partsSuffix), o.path(id + stateSuffix), o.path(id + followedSuffix)}
 	case err == nil && l.Upload == nil:
 		files = []string{o.path(id + partsSuffix)}
