@@ -19,6 +19,8 @@ func TestAScriptThatRetriesLeavesNothingInTheOutbox(t *testing.T) {
 		t.Errorf("the outbox lists %q, want only the letter that was sent without the flag", listed)
 	}
 
+	f.door.set(doorOpen)
+	f.ann.must(t, "outbox", "--send")
 	f.door.set(doorMute)
 	f.ann.says(t, 75, toBob("at 10:10"))
 	f.door.set(doorOpen)

@@ -164,6 +164,9 @@ func TestAPhotoThatWasWrittenOfflinePassesAProxysSizeLimit(t *testing.T) {
 				t.Fatal(err)
 			}
 			frontOf(t, command, port)
+			if name == "Caddy" { // it cuts a large post off, where nginx refuses it
+				ann.reads(t, "")
+			}
 			ben.must(t, "outbox", "--send")
 			ann.readsFiles(t, "offline", photo)
 			ben.must(t, "send", string(ann.DID), "online", "--attach", savedAs(t, "photo.jpg", photo))
@@ -183,7 +186,10 @@ func TestAPhotoWhoseConfirmationsAreLostIsShownOnce(t *testing.T) {
 		s.passOn(httptest.NewRecorder(), r)
 		w.WriteHeader(http.StatusBadGateway)
 	})))
-	newPenPal(t).at(t, s.url).must(t, "send", string(s.ann.DID), "the photo", "--attach", savedAs(t, "photo.jpg", photo))
+	ben, args := newPenPal(t).at(t, s.url), []string{"send", string(s.ann.DID), "the photo", "--attach", savedAs(t, "photo.jpg", photo), "--retry", "0"}
+	ben.fails(t, 75, "once the recipient has run holdmail read", args...)
+	s.always.Store(nil)
+	ben.must(t, args...)
 	s.ann.readsFiles(t, "the photo", photo)
 	s.ann.reads(t, "")
 }

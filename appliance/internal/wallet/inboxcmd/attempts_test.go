@@ -119,7 +119,7 @@ func TestAMessageInPartsIsUploadedAfterItsSend(t *testing.T) {
 	want(t, "upload", fmt.Sprint(own.Upload), "&{0 3000005}")
 	ben.status.Store(http.StatusAccepted)
 	await(t, "the upload", func() bool { return o.turns(ben.DID(), 9) == "look:sent" })
-	want(t, "envelopes", len(ben.got), 8)
+	want(t, "envelopes", len(ben.got), 7)
 }
 
 func TestWithoutTheOutboxThePartsGoWithinSend(t *testing.T) {

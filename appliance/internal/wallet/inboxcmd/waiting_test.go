@@ -55,7 +55,7 @@ func TestTryNowEndsAPauseAndWhatHasLeftIsToldOnce(t *testing.T) {
 		want(t, "told", len(wallettest.Ask[state](t, o.page, "state", listQuery{IsVisible: true}).Sent), told)
 	}
 	wallettest.Ask[none](t, o.page, "withdraw", key)
-	o.awaitNotice("too late to cancel")
+	o.awaitNotice("cannot be cancelled: it was sent")
 }
 
 func TestALineHasTheCauseOfTheLatestAttempt(t *testing.T) {

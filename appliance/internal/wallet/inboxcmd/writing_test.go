@@ -60,7 +60,7 @@ func TestADraftThatNeitherArrivesNorWaitsIsNotSent(t *testing.T) {
 			d.ReplyTo = o.get(anonymous, "hi", func(m *didcrypt.Message) { m.From = string(f.DID()) })
 		},
 		"cannot wait in the outbox": func(o *owner, f *friend, _ *draft) {
-			f.status.Store(http.StatusServiceUnavailable)
+			f.status.Store(http.StatusTooManyRequests)
 			must(o.t, os.MkdirAll(string(o.mail), 0o700))
 			must(o.t, os.WriteFile(filepath.Join(string(o.mail), "outbox"), nil, 0o600))
 		},
@@ -74,6 +74,14 @@ func TestADraftThatNeitherArrivesNorWaitsIsNotSent(t *testing.T) {
 			want(t, "messages", len(ben.got), 0)
 		})
 	}
+}
+
+func TestADraftThatMayHaveArrivedAndCannotWaitIsInDoubt(t *testing.T) {
+	o := newOwner(t)
+	o.meet("ben").status.Store(http.StatusBadGateway)
+	must(t, os.MkdirAll(string(o.mail), 0o700))
+	must(t, os.WriteFile(filepath.Join(string(o.mail), "outbox"), nil, 0o600))
+	want(t, "state", o.send(draft{Contact: "ben", Text: "ok"}), sent.Unknown)
 }
 
 func TestThePageKeepsNoCopyIfSendKeepsNone(t *testing.T) {

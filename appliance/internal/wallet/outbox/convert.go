@@ -43,7 +43,7 @@ func recordOfOld(l Letter, line []byte, changed time.Time) Record {
 
 // convert saves the record of a letter in the old form. After a failure, the letter is read as before.
 func (s *Slot) convert() {
-	if l, err := s.box.read(s.id); err == nil && l.isOld && l.State != Sent {
+	if l, err := s.box.read(s.id); err == nil && l.isOld {
 		s.sum = l.sum
 		s.Update(l.Letter)
 	}

@@ -49,7 +49,7 @@ type state struct {
 type stored struct {
 	Letter
 	sum   uint32 // for state.Of
-	isOld bool   // the time of its file still decides its age and its place
+	isOld bool   // it has yet to be converted; one that is Sent never is
 }
 
 // IDs returns the ids of the letters, and of those that a killed command has not finished saving or removing.
@@ -104,8 +104,8 @@ func (o Outbox) read(id string) (stored, error) {
 	if err := cmp.Or(err, json.Unmarshal(line, &s.Letter), o.readState(&s)); err != nil {
 		return stored{}, fmt.Errorf("%s is damaged: %w", f.Name(), err)
 	}
-	if s.isOld = s.Since.IsZero(); s.isOld {
-		s.Record = recordOfOld(s.Letter, line, stat.ModTime())
+	if s.Since.IsZero() {
+		s.Record, s.isOld = recordOfOld(s.Letter, line, stat.ModTime()), s.State != Sent
 	}
 	if !s.isWhole() {
 		return stored{}, fmt.Errorf("%s is damaged, or from a later release", f.Name())
@@ -140,7 +140,7 @@ func (s stored) isWhole() bool {
 // its files, because that may pass.
 func (o Outbox) leftovers(id string, l Letter, err error) (files []string) {
 	switch {
-	case errors.Is(err, fs.ErrNotExist):
+	case errors.Is(err, fs.ErrNotExist) || l.State == Sent:
 		files = []string{o.path(id + partsSuffix), o.path(id + stateSuffix), o.path(id + followedSuffix)}
 	case err == nil && l.Upload == nil:
 		files = []string{o.path(id + partsSuffix)}

@@ -8,6 +8,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/network/verdict"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
 )
 
@@ -39,6 +40,9 @@ func (p *parcel) sendOrProbe(ctx context.Context, r *relay) (err error) {
 		if !isCut || !p.goesStraightTo(r) || r.line.Probe(ctx) != transport.Present {
 			return err
 		}
+	}
+	if r.offer != nil && !r.offer.RawParts && p.draft.fileBytes() > 0 {
+		return notice.WithAdvice(transport.AsTooLarge(err), "; or cancel it, and send it again once the recipient has run holdmail read")
 	}
 	return transport.AsTooLarge(err)
 }
