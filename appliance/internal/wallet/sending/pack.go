@@ -85,6 +85,9 @@ func (p *parcel) keepSmallFiles() error {
 		return nil
 	}
 	room := (partBytes*4/3 - int64(len(envelope))) * 9 / 16
+	if p.takesRawParts() { // an inline file takes 4/9 of its size more at the relay
+		room = min(room, 2*(MessageLimit(*p.taker.offer)-d.Bytes()))
+	}
 	for i := range d.files {
 		if f := &d.files[i]; f.size < smallFileBytes && f.size <= room {
 			f.isInline, room = true, room-f.size
