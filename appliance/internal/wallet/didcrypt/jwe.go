@@ -60,7 +60,6 @@ type header struct {
 	Compression string         `json:"zip,omitzero"`
 	Critical    list[string]   `json:"crit,omitzero"`
 	Part        jsontext.Value `json:"holdmail_part,omitzero"`
-	Repeats     jsontext.Value `json:"holdmail_repeats,omitzero"` // only the function Repeats reads it
 }
 
 // forRecipient returns h, completed with the header of one recipient.

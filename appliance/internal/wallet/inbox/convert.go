@@ -12,10 +12,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
-
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
@@ -62,7 +61,7 @@ func (in Inbox) Convert(ctx context.Context, links func(Entry) [][]didcrypt.Part
 	if in.readCount(versionFile) >= version {
 		return errRepeats
 	}
-	for _, name := range []string{"repeated", "deleted-whole", "unsent"} {
+	for _, name := range []string{"repeated", "deleted-whole"} {
 		owned.RemoveAll(in.path(name)) // what stays only takes up space
 	}
 	if !in.hasHadMail() { // create sets the version

@@ -23,7 +23,7 @@ type Copy struct {
 
 	State  string `json:"state"`
 	Reason string `json:"reason,omitempty"` // The reason may quote a relay.
-	Remark string `json:"-"`                // The remark explains the state of a message that was not delivered.
+	Remark string `json:"-"`                // The remark explains the state of a message that no relay has confirmed.
 	// While the outbox has the message in parts, a relay has Uploaded of its UploadBytes.
 	Uploaded, UploadBytes int64 `json:"-"`
 

@@ -48,7 +48,7 @@ func TestAConversationHasBothSidesInOrder(t *testing.T) {
 	stdout, _ := r.read(t, "ann")
 	wantCount(t, stdout, "Your message\nTo: ann\n", 2)
 	wantCount(t, stdout, "State: ", 1)
-	wantCount(t, stdout, "State: given up (not delivered", 1)
+	wantCount(t, stdout, "State: given up (it may not have arrived", 1)
 	want := []jsonLine{{Direction: "received", Contact: "ann", Text: "d"}, {Direction: "sent", State: "given up", Text: "e"}}
 	if got := r.readJSON(t, "ann --last 2"); !slices.Equal(got, want) {
 		t.Errorf("JSON = %+v, want %+v", got, want)

@@ -34,7 +34,7 @@ func (r *reader) goBack() { must(r.t, os.RemoveAll(filepath.Join(r.mail(), "vers
 func TestAFolderIsConvertedOnce(t *testing.T) {
 	r := newReader(t)
 	r.get(nil, "old")
-	obsolete := []string{"repeated", "deleted-whole", "parts-searched", "unsent/envelope"}
+	obsolete := []string{"repeated", "deleted-whole", "parts-searched"}
 	for _, want := range []int{0, 1} {
 		for _, name := range obsolete {
 			r.put(name, nil)

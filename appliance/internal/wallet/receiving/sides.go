@@ -161,15 +161,15 @@ func remarkOn(state sent.State) string {
 	case sent.Sent:
 		return ""
 	case sent.Sending:
-		return "not delivered yet; a command is at work on it"
+		return "not confirmed yet; a command is at work on it"
 	case sent.Waiting:
-		return "not delivered yet; the outbox tries it again"
+		return "not confirmed yet; the outbox tries it again"
 	case sent.Expired:
-		return "not delivered for seven days; it gets one more try"
+		return "not confirmed for seven days; it gets one more try"
 	case sent.Interrupted:
 		return "it may not have arrived; repeat its command to send it"
 	case sent.GivenUp, sent.Cancelled:
-		return "not delivered, unless only the relay's answer was lost"
+		return "it may not have arrived"
 	case sent.Refused, sent.NotSent:
 		return "not delivered"
 	}

@@ -94,7 +94,7 @@ function envelopeBytes({ body, files }, linked, { to, kid }) {
 }
 
 /**
- * Returns the files that go in parts, in their order. The wallet has the same rule.
+ * Returns the files that go in parts, in their order.
  * @param {Draft} draft
  * @param {Offer} offer
  * @param {number} maxBytes of the message's envelope
