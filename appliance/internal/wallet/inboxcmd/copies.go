@@ -14,10 +14,9 @@ import (
 // ownMessage is the owner's copy of a message.
 type ownMessage struct {
 	ID      string    `json:"id"`
-	To      did.ID    `json:"to"`
 	Written time.Time `json:"written"`
 	State   string    `json:"state"`
-	IsOpen  bool      `json:"isOpen"` // it can be cancelled
+	Letter  string    `json:"letter"` // its id in the outbox while it can be cancelled, or ""
 	Remark  string    `json:"remark"` // explains each state but "sent"
 	Text    string    `json:"text"`
 	Notes   []string  `json:"notes"`
@@ -31,7 +30,10 @@ type progress struct {
 }
 
 func ownMessageOf(c opening.Copy) ownMessage {
-	m := ownMessage{ID: c.Entry, To: c.To, Written: c.Created, State: c.State, IsOpen: sent.State(c.State).IsOpen(), Remark: c.Remark, Notes: []string{}}
+	m := ownMessage{ID: c.Entry, Written: c.Created, State: c.State, Remark: c.Remark, Notes: []string{}}
+	if sent.State(c.State).IsOpen() {
+		m.Letter = c.Letter
+	}
 	if c.Text != nil {
 		m.Text = opening.ForBrowser(*c.Text)
 	}
@@ -47,7 +49,7 @@ func ownMessageOf(c opening.Copy) ownMessage {
 	for _, a := range c.Attachments {
 		m.Notes = append(m.Notes, "File: "+line(a.Name, maxFileName))
 	}
-	if c.Remark != "" && c.Reason != "" && !m.IsOpen { // the line of a backlog has a later cause
+	if c.Remark != "" && c.Reason != "" && m.Letter == "" { // the line of a backlog has a later cause
 		m.Notes = append(m.Notes, "Reason: "+displayname.Line(c.Reason))
 	}
 	return m

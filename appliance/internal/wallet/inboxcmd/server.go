@@ -108,7 +108,6 @@ func (s *server) routes() map[string]http.HandlerFunc {
 		"POST /prepare":      call(s, s.prepare),
 		"POST /submit":       s.submit,
 		"POST /end":          call(s, s.end),
-		"POST /cancel":       call(s, s.cancel),
 		"POST /try":          call(s, s.onQueued(s.backlogs.TryNow)),
 		"POST /withdraw":     call(s, s.onQueued(s.cancelQueued)),
 		"POST /accept":       call(s, s.onQueued(s.backlogs.Dismiss)),

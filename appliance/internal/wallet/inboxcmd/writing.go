@@ -4,13 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 
-	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/sending"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 )
 
 // recipientOf returns the recipient of a draft, and its thread if it is a reply.
@@ -34,33 +30,6 @@ func (s *server) senderOf(id string) (from contacts.Contact, l opening.Message, 
 	}
 	from, err = s.writer.SenderOf(l)
 	return from, l, err
-}
-
-// cancellation names a message by its copy.
-type cancellation struct {
-	ID string `json:"id"`
-	To did.ID `json:"to"`
-}
-
-// cancel takes a message out of the outbox. A failure also becomes a warning, because the owner may have left the conversation.
-func (s *server) cancel(c cancellation) (none, error) {
-	err := s.cancelCopy(c)
-	s.warnOf(err)
-	return none{}, err
-}
-
-func (s *server) cancelCopy(c cancellation) error {
-	copies, err := s.mailbox.Copies(c.To)
-	i := slices.IndexFunc(copies, func(e sent.Entry) bool { return e.Name == c.ID })
-	switch {
-	case i < 0:
-		return cmp.Or(err, errGone)
-	case copies[i].State == sent.Cancelled:
-		return nil
-	case !copies[i].State.IsOpen():
-		return fmt.Errorf("it is too late to cancel: your message has already left the outbox (%s)", copies[i].State)
-	}
-	return sending.NewRetrier(s.flags.CorrespondentFlags).Cancel(s.ctx, []string{copies[i].Letter})
 }
 
 // naming is a name for the sender of a message.

@@ -111,13 +111,12 @@ func TestCancellingTakesOneMessageOrSaysThatItHasGone(t *testing.T) {
 		o.send(draft{Contact: "ben", Text: "ok"})
 	}
 	turns := o.conversation(conversationQuery{With: ben.DID(), Count: 9}).Turns
-	wallettest.Ask[none](t, o.page, "cancel", turns[1].Own)
+	wallettest.Ask[none](t, o.page, "withdraw", turns[1].Own.Letter)
 	ben.status.Store(http.StatusAccepted)
 	await(t, "the outbox", func() bool { return o.turns(ben.DID(), 9) == "ok:sent ok:cancelled" })
 	want(t, "messages", len(ben.got), 1)
-	_, body := wallettest.Post(t, o.page, "cancel", turns[0].Own)
-	wallettest.WantSaid(t, string(body), "has already left the outbox (sent)")
-	o.awaitNotice("too late")
+	wallettest.Ask[none](t, o.page, "withdraw", turns[0].Own.Letter)
+	o.awaitNotice("cannot be cancelled: it was sent")
 }
 
 func TestOnlyAProvedStrangerGetsANameAndOnlyAFreeOne(t *testing.T) {

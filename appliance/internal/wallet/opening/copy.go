@@ -17,6 +17,7 @@ type Copy struct {
 	To        did.ID    `json:"to"`
 	Name      string    `json:"-"` // The name is that of the recipient, or "".
 	Entry     string    `json:"-"` // The entry is the name of the copy in its folder.
+	Letter    string    `json:"-"` // The letter is its id in the outbox, or "".
 	Created   time.Time `json:"created"`
 	Path      string    `json:"envelope"`
 	Error     string    `json:"error,omitempty"` // The error says why the copy does not open.

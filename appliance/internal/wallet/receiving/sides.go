@@ -138,7 +138,7 @@ func (p Partner) hasPart(old wallet.OldIdentity, mail string, book contacts.Book
 
 // openCopy returns the owner's copy. One that does not open has its time, its state and an error.
 func openCopy(own sent.Entry, secrets []didcrypt.Secret) opening.Copy {
-	c := opening.Copy{Direction: opening.Sent, To: own.To, Entry: own.Name, Created: own.Written.UTC().Truncate(time.Millisecond), Path: own.Path,
+	c := opening.Copy{Direction: opening.Sent, To: own.To, Entry: own.Name, Letter: own.Letter, Created: own.Written.UTC().Truncate(time.Millisecond), Path: own.Path,
 		State: string(own.State), Reason: own.Reason, Remark: remarkOn(own.State)}
 	if own.Upload != nil {
 		c.Uploaded, c.UploadBytes = own.Upload.Uploaded(), own.Upload.Bytes

@@ -36,7 +36,7 @@ class ConversationView {
   textLength = 0;
   /** @type {((unread: string[]) => void) | undefined} Gets the earlier unread messages once, when the first update has found them all. */
   onShown;
-  /** @type {Set<string>} The ids of the messages that are being cancelled. */
+  /** @type {Set<string>} The letters that are being cancelled. */
   cancellations = new Set();
   /** @type {Conversation | undefined} */
   result;
@@ -131,7 +131,7 @@ class ConversationView {
     const { turns, isComplete, hasEarlier, doubtful } = this.result;
     let { problem } = this.result;
     if (doubtful > 0) problem += ` Only in the list: ${count(doubtful, 'message')} that may be from this sender, but could not be proved or opened.`;
-    const items = turns.map(({ received, own }) => ({ row: received && this.filledIn(received), own, isCancelling: own && this.cancellations.has(own.id) }));
+    const items = turns.map(({ received, own }) => ({ row: received && this.filledIn(received), own, isCancelling: own && this.cancellations.has(own.letter) }));
     showItems(conversationUI.turns, items, ({ row, own, isCancelling }) => own ? this.ownTurnOf(own, isCancelling) : this.turnOf(/** @type {Row} */ (row)));
     if (this.openID && !this.onShown) showItems(conversationUI.others, othersIn(items.flatMap(({ row }) => row ?? []), this.openID), pointerTo);
     setText(conversationUI.status, isComplete ? problem : LOOKING);
@@ -161,24 +161,24 @@ class ConversationView {
   }
 
   /** @param {OwnMessage} message */
-  ownTurnOf({ id, to, written, state, isOpen, remark, text, notes, upload }, isCancelling = false) {
+  ownTurnOf({ id, written, state, letter, remark, text, notes, upload }, isCancelling = false) {
     const lines = ['sent', 'sending', 'waiting'].includes(state) ? notes : [`State: ${remark}`, ...notes];
     return element('li', { className: 'own' },
       turnHead(written, element('span', { className: 'name' }, 'You'), stateTag(state)),
       textOf(text),
       ...lines.map((line) => element('p', { className: 'quiet', translate: false }, line)),
-      upload && isOpen ? progressOf(upload) : '',
-      isOpen ? Object.assign(button('Cancel this message', () => this.cancel({ id, to })), { id: `cancel-${id}` }) : '',
+      upload && letter ? progressOf(upload) : '',
+      letter ? Object.assign(button('Cancel this message', () => this.cancel(letter)), { id: `cancel-${id}` }) : '',
       isCancelling ? element('p', { className: 'quiet', role: 'alert' }, 'Cancelling…') : '');
   }
 
-  /** @param {Calls['cancel'][0]} message */
-  async cancel(message) {
-    if (this.cancellations.has(message.id)) return;
-    this.cancellations.add(message.id); // it waits for an attempt that is under way
+  /** @param {string} letter */
+  async cancel(letter) {
+    if (this.cancellations.has(letter)) return;
+    this.cancellations.add(letter); // it waits for an attempt that is under way
     this.show();
-    await ask('cancel', message).catch(() => {}); // the next update has the warning
-    this.cancellations.delete(message.id);
+    await ask('withdraw', letter).catch(() => {}); // the next update has the warning
+    this.cancellations.delete(letter);
     this.show();
     refresh();
   }
