@@ -37,7 +37,7 @@ const (
 // the same for any length, because a long log has an index. That is only a cache, and needs no lock.
 type idLog string
 
-// indexHeader begins an index. A hash table with linear probing follows, whose slots have 0 or the end of a line's id.
+// indexHeader begins an index. A hash table with linear probing follows. Each slot has 0 or the end of a line's id.
 type indexHeader struct {
 	Covered  uint32 // the index has the lines in so many bytes of the log
 	Checksum uint32 // of the last covered bytes, which differ in a log that was restored
@@ -199,7 +199,7 @@ func (r logReader) lookUp(id string, found map[string]string) error {
 	return nil
 }
 
-// scan calls use for each line between two offsets whose first word can end with an id. end is the offset after that word.
+// scan calls use for each line between two offsets if its first word can end with an id. end is the offset after that word.
 func (r logReader) scan(from, to int64, use func(name, rest []byte, end int64)) error {
 	lines := bufio.NewReaderSize(io.NewSectionReader(r.lines, from, to-from), 16<<10)
 	for {

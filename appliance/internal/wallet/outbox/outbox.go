@@ -19,7 +19,7 @@ const (
 	Started State = "started"
 	// Waiting means that later commands try the letter again.
 	Waiting State = "waiting"
-	// Held means that only a repeat of its send tries the letter, and that nobody is told of it.
+	// Held means that only a repeat of its send tries the letter. Lists and warnings leave it out.
 	Held State = "held"
 	// Sent means that a later command has delivered the letter. Its envelope is gone.
 	Sent State = "sent"

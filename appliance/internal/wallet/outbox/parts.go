@@ -12,6 +12,7 @@ import (
 	"iter"
 	"os"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/owned"
@@ -105,7 +106,7 @@ func (u *Upload) isValid() bool {
 	return len(u.Parts) > 0 && u.Start >= 0 && !slices.ContainsFunc(u.Parts, func(p Part) bool { return p.Size <= 0 || p.Size > maxFile })
 }
 
-// SaveParts writes the parts of an upload, holds one in memory at a time, and adds each to u.Parts. They are on the disk
+// SaveParts writes the parts of an upload, holds two in memory at a time, and adds each to u.Parts. They are on the disk
 // when it returns without an error, and are removed after one. Unlock removes them unless a letter with them was saved.
 func (s *Slot) SaveParts(u *Upload, envelopes iter.Seq2[[]byte, error]) (err error) {
 	if err := s.inPlace(); err != nil {
@@ -121,15 +122,22 @@ func (s *Slot) SaveParts(u *Upload, envelopes iter.Seq2[[]byte, error]) (err err
 			s.box.removeParts(s.id) // Unlock tries again
 		}
 	}()
+	var hashing sync.WaitGroup // the digest takes as long as the rest, so another core makes it
+	defer hashing.Wait()
+	var last []byte
 	for envelope, err := range envelopes {
 		if err != nil {
 			return err
 		}
+		hashing.Wait()
+		last = append(last[:0], envelope...)
+		hashing.Go(func() {
+			sum := sha256.Sum256(last)
+			u.Parts = append(u.Parts, Part{sum[:], int64(len(last)), crc32.ChecksumIEEE(last)})
+		})
 		if _, err := f.Write(envelope); err != nil {
 			return err
 		}
-		sum := sha256.Sum256(envelope)
-		u.Parts = append(u.Parts, Part{sum[:], int64(len(envelope)), crc32.ChecksumIEEE(envelope)})
 	}
 	return f.Sync()
 }

@@ -107,7 +107,7 @@ func (p *parcel) post(ctx context.Context) try {
 	return p.upload(ctx)
 }
 
-// canReshape reports whether the letter is a whole envelope whose files this command may still move into parts.
+// canReshape reports whether the letter is a whole envelope with files that this command may still move into parts.
 func (p *parcel) canReshape() bool {
 	return p.letter.Upload == nil && p.draft.fileBytes() > 0 && !p.letter.MayHaveArrived()
 }

@@ -308,7 +308,7 @@ func withSlot(e entry, f func(slot *outbox.Slot, saved outbox.Letter, envelope [
 }
 
 // tryQueue tries the letters in their order, and returns those that still wait. A letter that another one blocks is not
-// tried, so a relay that is off costs few attempts. Nor is one that this command has tried before, and whose cause lasts.
+// tried, so a relay that is off costs few attempts. A later round also skips a letter that has failed for a lasting reason.
 func (p Retrier) tryQueue(ctx context.Context, q queue) (left queue) {
 	for _, e := range q {
 		if e.cause != nil && (e.TooLarge || !cli.IsTemporary(e.cause)) {
