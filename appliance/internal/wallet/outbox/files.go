@@ -131,9 +131,13 @@ func (o Outbox) readState(s *stored) error {
 }
 
 func (s stored) isWhole() bool {
-	needsEnvelope := s.IsOpen() || s.State == Held
-	hasState := (needsEnvelope && s.Size > 0) || s.State == Sent || s.State == GivenUp
-	return hasState && s.To != "" && (s.Upload == nil || s.Upload.isValid())
+	switch {
+	case s.To == "", s.Upload != nil && !s.Upload.isValid():
+		return false
+	case s.IsOpen() || s.State == Held:
+		return s.Size > 0
+	}
+	return s.State == Sent || s.State == GivenUp
 }
 
 // leftovers returns the files that a letter no longer needs, given the results of reading it. One that cannot be read keeps

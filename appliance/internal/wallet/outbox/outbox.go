@@ -105,10 +105,13 @@ func (l Letter) IsRepeatable(isNewest bool) bool {
 	case l.Size == 0 || l.IsTooLate() || l.IsForgotten():
 		return false
 	case l.MayHaveArrived():
-		return isNewest && (l.Unattended().State == Waiting || time.Since(l.Posted).Abs() < day)
+		isCurrent := l.Unattended().State == Waiting || time.Since(l.Posted).Abs() < day
+		return isNewest && isCurrent
+	case l.State == GivenUp:
+		return false
 	}
-	isInterruptedUpload := l.Upload != nil && (l.State == Started || l.Upload.HasBegun())
-	return l.State != GivenUp && (isNewest || isInterruptedUpload)
+	isInterruptedUpload := l.Upload != nil && l.State == Started
+	return isNewest || isInterruptedUpload || l.Upload.HasBegun()
 }
 
 // OutlivesSend reports whether the letter is Started, and waits if its send ends without a result.

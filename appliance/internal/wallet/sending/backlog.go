@@ -104,7 +104,8 @@ func (b *Backlogs) List() (list []Queued) {
 	for _, e := range b.letters.current() {
 		isSending := e.State == outbox.Started && !isInterrupted(e)
 		isDismissed := e.State == outbox.GivenUp && e.Dismissed
-		isOver := e.State == outbox.Sent || e.State == outbox.Held || isDismissed || e.IsForgotten() || (isSending && !isLong(e.Letter))
+		isQuick := isSending && !isLong(e.Letter)
+		isOver := e.State == outbox.Sent || e.State == outbox.Held || isDismissed || e.IsForgotten() || isQuick
 		if e.err == nil && isOver {
 			continue
 		}
@@ -137,8 +138,9 @@ func (b *Backlogs) describe(e entry, isSending bool) Queued {
 	if e.err != nil {
 		return Queued{ID: e.ID, State: sent.Unknown, Cause: e.err.Error()}
 	}
+	isViable := e.IsOpen() && !e.IsTooLate()
 	q := Queued{ID: e.ID, State: sent.StateOf(e.Letter), To: e.To.Canonical(), Name: e.Name, Copy: b.copyOf(e), Until: e.Until(),
-		Cause: cmp.Or(e.Unattended().Brief, e.Unattended().Reason, "its upload has not finished yet"), CanTry: (e.IsOpen() && !e.IsTooLate()) || e.IsRevivable()}
+		Cause: cmp.Or(e.Unattended().Brief, e.Unattended().Reason, "its upload has not finished yet"), CanTry: isViable || e.IsRevivable()}
 	switch s := b.queues[e.queueName()]; {
 	case isSending, e.Upload != nil && e.box.IsSending(e.Letter):
 		q.State, q.Cause = sent.Sending, "an upload is under way"

@@ -29,11 +29,11 @@ func (o *outgoing) conclude(ctx context.Context, t try) error {
 	hasWaited := o.earlier.State == outbox.Waiting
 	t.bySend, t.interrupted, t.otherOptions = true, ctx.Err() != nil, hasWaited && !reflect.DeepEqual(o.earlier.Options, o.options)
 	next := settle(o.letter, t, time.Now())
-	isOver := next.State == outbox.GivenUp
+	isOver, needsWarning := next.State == outbox.GivenUp, hasWaited || isLost(t.err)
 	switch {
 	case next.State == outbox.Sent:
 		return o.confirm()
-	case isOver && (hasWaited || isLost(t.err)):
+	case isOver && needsWarning:
 		return o.giveUp(next, t.err)
 	case hasWaited:
 		return o.stillWaiting(next, t)
@@ -91,14 +91,14 @@ func (o *outgoing) wait(next outbox.Letter, t try) error {
 
 // concludeInterrupted is conclude for a letter whose first send has got a signal. After Ctrl-C it goes only with a repeat.
 func (o *outgoing) concludeInterrupted(ctx context.Context, err error) error {
-	saved := o.letter
+	saved, mayGoOn := o.letter, o.flags.Again || cli.IsTerminated(ctx)
 	switch {
 	case o.errSave != nil && !saved.MayHaveArrived():
 		o.forget(sent.NotSent)
 		return fmt.Errorf("%w; the message was not sent", err)
 	case o.errSave != nil:
 		return fmt.Errorf("%w; the message may have arrived, so a repeat may show it twice: %v", err, o.errSave)
-	case saved.Resumes && (o.flags.Again || cli.IsTerminated(ctx)):
+	case saved.Resumes && mayGoOn:
 		return cli.Temporary(o.waiting(err))
 	}
 	if errSave := o.leaveAs(saved.State); errSave != nil && saved.Resumes {

@@ -31,8 +31,8 @@ func (o *outgoing) saveWithCopy(l *outbox.Letter, envelope []byte) error {
 // startCopy begins the sender's copy. It returns nil if none is wanted, or if the letter has one. A failure is only a warning.
 func (o *outgoing) startCopy() *sent.Unfinished {
 	isWanted := !o.flags.NoCopy && !o.flags.NoOutbox && !o.options.Anonymous
-	isRepeat := o.earlier.State != ""
-	if !isWanted || o.hasCopy || (isRepeat && o.entry().copy().HasCopy()) {
+	hasEarlierCopy := o.earlier.State != "" && o.entry().copy().HasCopy()
+	if !isWanted || o.hasCopy || hasEarlierCopy {
 		return nil
 	}
 	c := sent.Copy{ID: o.draft.id, Thread: o.draft.Thread, Text: o.draft.Text}

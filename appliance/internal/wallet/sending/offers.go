@@ -80,7 +80,9 @@ func (p *parcel) choiceAt(ctx context.Context, r *relay) (choice, error) {
 		isLastTry := p.letter.IsOpen() && p.letter.IsExpired()
 		hasNoOffer := isUnfit(err) || errors.Is(err, transport.ErrSilent) || isLastTry
 		isThere := func() bool { return r.line.HasConnected() && r.line.Probe(ctx) != transport.Absent } // an agent may fail every request but a post
-		if !p.draft.isLarge() && (hasNoOffer || isThere()) {
+		switch {
+		case p.draft.isLarge():
+		case hasNoOffer || isThere():
 			return choice{shape: whole}, nil
 		}
 		return choice{}, err
@@ -89,15 +91,15 @@ func (p *parcel) choiceAt(ctx context.Context, r *relay) (choice, error) {
 		return choice{}, err
 	}
 	d := p.draft
-	fitsWhole := d.isSmall() || (!d.isLarge() && d.leastEnvelope() <= offer.UploadLimit)
-	if fitsWhole && (!offer.RawParts || d.isSmall()) {
+	fitsWhole := !d.isLarge() && d.leastEnvelope() <= offer.UploadLimit
+	if prefersWhole := fitsWhole && !offer.RawParts; prefersWhole || d.isSmall() {
 		return choice{shape: whole}, nil
 	}
 	err = cmp.Or(checkRoom(offer, r, d.Bytes()), p.keepSmallFiles())
 	count, bytes := d.inParts()
-	needsManyPosts := bytes < int64(count)*smallFileBytes
+	isBadInParts := err != nil || bytes < int64(count)*smallFileBytes
 	switch {
-	case fitsWhole && (err != nil || needsManyPosts):
+	case fitsWhole && isBadInParts:
 		return choice{shape: whole}, nil
 	case err != nil:
 		return choice{}, err

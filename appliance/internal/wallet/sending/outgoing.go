@@ -16,7 +16,11 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/wallet/transport"
 )
 
-var errForgetful = errors.New("--again makes a new message each time")
+// These errors say why a letter is not on the disk.
+var (
+	errUnsaved   = errors.New("it is not saved yet")
+	errForgetful = errors.New("--again makes a new message each time")
+)
 
 // outgoing is the letter of this command. It is saved before its first post, so that a repeat of the command sends the
 // same bytes, even after a crash. The recipient drops duplicate envelopes.
@@ -44,6 +48,8 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	p, tell := p.withOutage()
 	defer tell()
 	o.retrier, o.save = p, o.saveWithCopy
+	var meanwhile sync.WaitGroup
+	defer meanwhile.Wait()
 	others, err := o.lock(ctx)
 	if err != nil {
 		return err
@@ -54,8 +60,6 @@ func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	if err = o.enqueue(ctx); err == nil {
 		o.makeNewest(others)
 	}
-	var meanwhile sync.WaitGroup
-	defer meanwhile.Wait()
 	if p.until = o.Until; !o.leavesOthers {
 		meanwhile.Go(func() { p.retry(ctx, func(l outbox.Letter) bool { return !isSame(l.To, o.to.DID) }) })
 	}
@@ -85,7 +89,8 @@ func (o *outgoing) isLeftToFollow(l outbox.Letter) bool { return o.leavesUpload 
 // a small message, which would then arrive twice.
 func (o *outgoing) planForDeath(l *outbox.Letter) {
 	isUpload := l.Upload != nil || o.draft.fileBytes() > partBytes
-	switch l.Resumes = !o.flags.NoOutbox && (o.flags.Again || isUpload); {
+	needsOutbox := o.flags.Again || isUpload
+	switch l.Resumes = needsOutbox && !o.flags.NoOutbox; {
 	case l.State == outbox.Waiting, o.isLeftToFollow(*l):
 		l.State = outbox.Waiting
 	case o.flags.NoOutbox && l.Upload == nil:
@@ -109,7 +114,7 @@ func (o *outgoing) enqueue(ctx context.Context) error {
 	if c.held.err != nil {
 		o.known = &c.held
 	}
-	if c.shape == sealed && (o.flags.NoOutbox || !o.hasKey()) { // it stays in memory
+	if staysInMemory := o.flags.NoOutbox || !o.hasKey(); c.shape == sealed && staysInMemory {
 		o.letter.Draft, o.errSave = true, errors.New("there is no key to encrypt it with")
 		return nil
 	}

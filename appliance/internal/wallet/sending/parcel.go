@@ -30,12 +30,12 @@ type parcel struct {
 	draft    Draft
 	isSealed bool // the draft is still in the envelope
 
-	lookupTime time.Duration
-	known      *try          // a failure that stands for the next attempt, or nil
-	isPatient  bool          // parts wait for the rate limit
-	retry      time.Duration // how long each envelope of an upload is retried
-	relays     []*relay
-	taker      *relay // the one that has decided the shape, or nil
+	lookupTime    time.Duration
+	known         *try          // a failure that stands for the next attempt, or nil
+	isThereToSend bool          // the command has no other work
+	retry         time.Duration // how long each envelope of an upload is retried
+	relays        []*relay
+	taker         *relay // the one that has decided the shape, or nil
 }
 
 // load takes the letter as the slot has it.
@@ -80,7 +80,7 @@ func (p *parcel) post(ctx context.Context) try {
 	if !p.letter.Draft && !hasKeys(p.party, p.letter.Keys) {
 		return try{err: errNewKeys}
 	}
-	if p.letter.Draft || (p.canReshape() && p.taker == nil) {
+	if isGuessed := p.canReshape() && p.taker == nil; p.letter.Draft || isGuessed {
 		c := p.choose(ctx)
 		if c.held.err != nil {
 			return c.held

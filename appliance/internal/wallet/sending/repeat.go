@@ -32,6 +32,9 @@ func (o *outgoing) lock(ctx context.Context) (others []entry, err error) {
 			return slices.Delete(others, i, i+1), nil
 		}
 	}
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
 	o.draft.id = cmp.Or(o.draft.id, uuid.NewV4().String())
 	o.letter = outbox.Letter{ID: o.draft.id, State: outbox.Started, Since: time.Now(), Place: nextPlace(all), To: o.to.DID, Name: o.to.Name, Options: o.options}
 	if !o.flags.Again {
@@ -41,13 +44,9 @@ func (o *outgoing) lock(ctx context.Context) (others []entry, err error) {
 		o.letter.Identity = o.Identity.DID()
 	}
 	o.slot, o.errSave = awaitSlot(ctx, o.box, o.letter.ID, o.Notify)
-	if o.errSave = cmp.Or(o.errSave, errUnsaved); ctx.Err() != nil && o.slot == nil {
-		return nil, context.Cause(ctx)
-	}
+	o.errSave = cmp.Or(o.errSave, errUnsaved)
 	return others, nil
 }
-
-var errUnsaved = errors.New("it is not saved yet")
 
 // nextPlace returns a place after all letters, which are in their order. It follows the clock, unless that was set back.
 func nextPlace(all []entry) int64 {
@@ -70,7 +69,7 @@ func (o *outgoing) equals(e entry) bool {
 	return isFromUnsent || e.Digest == o.draft.digest(o.options.Labels, from, did.Party{ID: o.to.DID})
 }
 
-// lockEarlier locks and loads a letter, and reports whether this send can still repeat it, or has been spared that.
+// lockEarlier locks and loads a letter, and reports whether this send can still repeat it. Another command may have sent it meanwhile.
 func (o *outgoing) lockEarlier(ctx context.Context, e entry) bool {
 	slot, err := awaitSlot(ctx, e.box, e.ID, o.Notify)
 	if err != nil {
@@ -79,8 +78,8 @@ func (o *outgoing) lockEarlier(ctx context.Context, e entry) bool {
 	l, envelope, err := slot.Load()
 	hasOldKeys := o.party.ID != "" && !l.Draft && !hasKeys(o.party, l.Keys)
 	lacksParts := l.Upload != nil && slot.CheckParts() != nil
-	isUsable := l.State == outbox.Sent || (l.Size > 0 && !l.IsTooLate() && !hasOldKeys && !lacksParts)
-	if err != nil || !isUsable {
+	isUsable := l.Size > 0 && !l.IsTooLate() && !hasOldKeys && !lacksParts
+	if isGone := !isUsable && l.State != outbox.Sent; isGone || err != nil {
 		slot.Unlock()
 		return false
 	}
@@ -118,8 +117,9 @@ func (o *outgoing) makeNewest(others []entry) {
 		if e.Digest != "" {
 			e.box.MarkFollowed(e.ID) // without the mark, the letter is repeated only once this one has left
 		}
-		if isOver := e.Unattended().State == outbox.Started || e.State == outbox.GivenUp; isOver && o.equals(e) {
-			withSlot(e, func(slot *outbox.Slot, _ outbox.Letter, _ []byte) error { return removeLetter(slot, e, sent.GivenUp) }) // one that stays is named in a warning
+		isOver := e.Unattended().State == outbox.Started || e.State == outbox.GivenUp
+		if isOver && o.equals(e) { // one that stays is named in a warning
+			withSlot(e, func(slot *outbox.Slot, _ outbox.Letter, _ []byte) error { return removeLetter(slot, e, sent.GivenUp) })
 		}
 	}
 }

@@ -203,3 +203,17 @@ func TestTheOutboxKeepsItsPromisesForRepeats(t *testing.T) {
 		return nil
 	})
 }
+
+func TestARepeatThatIsInterruptedWhileItWaitsForTheLockLeavesNoLetter(t *testing.T) {
+	p := newPenPals(t, relayOff)
+	p.sendLater(t, 1)
+	slot, err := outbox.In(p.Mail).Lock(lettersIn(t, p.Mail)[0].ID)
+	wallettest.WantError(t, err, "")
+	defer slot.Unlock()
+	ctx, interrupt := context.WithCancel(t.Context())
+	interrupt()
+	wallettest.WantError(t, p.letter(1).Run(ctx), "canceled")
+	if got := len(lettersIn(t, p.Mail)); got != 1 {
+		t.Errorf("the outbox has %d letters, want the first alone", got)
+	}
+}

@@ -311,7 +311,7 @@ func withSlot(e entry, f func(slot *outbox.Slot, saved outbox.Letter, envelope [
 // tried, so a relay that is off costs few attempts. A later round also skips a letter that has failed for a lasting reason.
 func (p Retrier) tryQueue(ctx context.Context, q queue) (left queue) {
 	for _, e := range q {
-		if e.cause != nil && (e.TooLarge || !cli.IsTemporary(e.cause)) {
+		if isLasting := e.TooLarge || !cli.IsTemporary(e.cause); e.cause != nil && isLasting {
 			left = append(left, e)
 			continue
 		}
@@ -405,7 +405,7 @@ func isForNeighbour(l outbox.Letter) bool {
 
 // tryLetter makes one attempt. It returns the letter as that has left it.
 func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, l outbox.Letter, envelope []byte) (outbox.Letter, try) {
-	c := &parcel{letterSender: newLetterSender(ctx, l.Options, p.sender(l.Identity), p.notify), retrier: p, slot: slot, isPatient: p.uploadsAll()}
+	c := &parcel{letterSender: newLetterSender(ctx, l.Options, p.sender(l.Identity), p.notify), retrier: p, slot: slot, isThereToSend: p.uploadsAll()}
 	if c.Identity == nil && l.Identity != "" {
 		return l, try{err: errNoSender}
 	}

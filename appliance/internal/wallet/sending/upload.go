@@ -51,6 +51,7 @@ type uploader struct {
 	command   context.Context
 	deadline  time.Time // zero for none
 	hasMoved  bool      // a relay has confirmed a part
+	isPatient bool      // the parts wait for the rate limit
 	isUnsaved bool      // the progress has changed
 }
 
@@ -68,6 +69,7 @@ func (p *parcel) upload(command context.Context) try {
 		u.Progress = outbox.Progress{}
 	}
 	if isLong(p.letter) {
+		u.isPatient = p.isThereToSend
 		defer p.retrier.letOvertake(command, entry{Letter: p.letter})()
 	}
 	var watching sync.WaitGroup

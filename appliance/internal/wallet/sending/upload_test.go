@@ -471,20 +471,22 @@ func TestHowLongAnEnvelopeOfAnUploadIsRepeated(t *testing.T) {
 	limited, off := cli.Temporary(transport.Failure{RateLimited: true}), cli.Temporary(errors.New("off"))
 	for _, tt := range []struct {
 		name       string
-		p          *parcel
+		isPatient  bool
+		retry      time.Duration
 		err        error
 		failures   int32
 		posts      int32
 		took, last time.Duration
 	}{
-		{"the rate limit", &parcel{isPatient: true}, limited, 3, 4, 4*time.Minute + 45*time.Second, time.Minute},
-		{"a rate limit without an end", &parcel{isPatient: true}, limited, 1000, 41, 41*time.Minute + maxRateLimitWait, time.Minute},
-		{"a command that has other work", &parcel{}, limited, 3, 1, time.Minute, time.Minute},
-		{"--retry after a slow post", &parcel{retry: 10 * time.Second}, off, 1, 2, 2*time.Minute + time.Second, time.Minute},
+		{"the rate limit", true, 0, limited, 3, 4, 4*time.Minute + 45*time.Second, time.Minute},
+		{"a rate limit without an end", true, 0, limited, 1000, 41, 41*time.Minute + maxRateLimitWait, time.Minute},
+		{"a command that has other work", false, 0, limited, 3, 1, time.Minute, time.Minute},
+		{"--retry after a slow post", false, 10 * time.Second, off, 1, 2, 2*time.Minute + time.Second, time.Minute},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			tt.p.Pause = func(ctx context.Context, d time.Duration, _ error) error { return times.Sleep(ctx, d) }
-			u := uploader{parcel: tt.p, Upload: &outbox.Upload{Parts: []outbox.Part{{Size: 1}}}}
+			p := &parcel{retry: tt.retry}
+			p.Pause = func(ctx context.Context, d time.Duration, _ error) error { return times.Sleep(ctx, d) }
+			u := uploader{parcel: p, isPatient: tt.isPatient, Upload: &outbox.Upload{Parts: []outbox.Part{{Size: 1}}}}
 			u.task = notice.Func(notice.Print).Begin("sending", 1)
 			defer u.task.End()
 			var posts atomic.Int32
@@ -512,4 +514,12 @@ func TestATextDoesNotOvertakeAPhotoInParts(t *testing.T) {
 	u.take()
 	wallettest.WantError(t, u.sendWaiting(t), "")
 	u.want(t, "gpplt", photo, text)
+}
+
+func TestAPhotoInPartsDoesNotWaitForTheRateLimit(t *testing.T) {
+	u := newUploading(t, 1)
+	u.offer = rawOffer
+	u.answerAll(rateLimited, 'p')
+	wallettest.WantTemporary(t, u.send(t, draftWith("look", snapshotBytes)), true)
+	u.want(t, "gp")
 }

@@ -162,7 +162,7 @@ func (w Writer) address(ctx context.Context, to contacts.Contact) (*outgoing, er
 	if err != nil {
 		return nil, err
 	}
-	o := &outgoing{letterSender: c, isPatient: true, retry: time.Duration(w.Retry) * time.Second, to: to, flags: w.LetterFlags}
+	o := &outgoing{letterSender: c, isThereToSend: true, retry: time.Duration(w.Retry) * time.Second, to: to, flags: w.LetterFlags}
 	if o.book, err = w.ReadBook(); err != nil && len(o.book.List) > 0 { // an unreadable contact list was already reported by Writer.Recipient
 		w.Notify.Warn("%v", err)
 	}
