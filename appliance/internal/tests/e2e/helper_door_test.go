@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -139,11 +140,11 @@ func (p *penPal) age(t testing.TB, d time.Duration) {
 			slot, err = outbox.Outbox(filepath.Dir(file)).Lock(filepath.Base(file))
 			return err == nil, fmt.Sprint(err)
 		})
-		if l, _, err := slot.Load(); err == nil { // another command may have removed it
+		if l, envelope, err := slot.Load(); err == nil { // another command may have removed it
 			if l.Since = l.Since.Add(-d); l.MayHaveArrived() {
 				l.Posted = l.Posted.Add(-d)
 			}
-			if err := slot.Update(l); err != nil {
+			if err := cmp.Or(slot.Save(l, envelope), slot.Update(l)); err != nil {
 				t.Error(err)
 			}
 		}

@@ -14,6 +14,7 @@ import (
 // ownMessage is the owner's copy of a message.
 type ownMessage struct {
 	ID      string    `json:"id"`
+	To      did.ID    `json:"to"`
 	Written time.Time `json:"written"`
 	State   string    `json:"state"`
 	Letter  string    `json:"letter"` // its id in the outbox while it can be cancelled, or ""
@@ -30,7 +31,7 @@ type progress struct {
 }
 
 func ownMessageOf(c opening.Copy) ownMessage {
-	m := ownMessage{ID: c.Entry, Written: c.Created, State: c.State, Remark: c.Remark, Notes: []string{}}
+	m := ownMessage{ID: c.Entry, To: c.To, Written: c.Created, State: c.State, Remark: c.Remark, Notes: []string{}}
 	if sent.State(c.State).IsOpen() {
 		m.Letter = c.Letter
 	}

@@ -107,6 +107,9 @@ func (b *Backlogs) List() (list []Queued) {
 		isQuick := isSending && !isLong(e.Letter)
 		isOver := e.State == outbox.Sent || e.State == outbox.Held || isDismissed || e.IsForgotten() || isQuick
 		if e.err == nil && isOver {
+			if c, ok := b.copies[e.ID]; ok { // Sent needs it once the copy is no longer pending
+				copies[e.ID] = c
+			}
 			continue
 		}
 		q := b.describe(e, isSending)

@@ -41,14 +41,14 @@ func (o *outgoing) conclude(ctx context.Context, t try) error {
 		return o.concludeInterrupted(ctx, t.err)
 	case isOver && o.earlier.State != "": // the user may mend the command
 		o.leaveAs(o.earlier.State)
-		return t.err
+		return notice.WithAdvice(t.err, "; this was a repeat of an earlier message, and --again sends a new one")
 	case isOver && o.letter.MayHaveArrived() && !o.flags.NoOutbox:
 		return o.giveUp(next, t.err)
 	case isOver:
 		o.leaveToRepeat(sent.Refused)
 		return t.err
 	case o.flags.NoOutbox && o.letter.Upload.HasBegun() && o.errSave == nil:
-		o.leaveAs(outbox.Started)
+		o.leaveAs(o.letter.State)
 		return fmt.Errorf("%w; the upload goes on only if you repeat the command %s", t.err, whenAgain(t.err))
 	case o.flags.NoOutbox:
 		o.leaveToRepeat(sent.NotSent)
@@ -65,19 +65,24 @@ func (o *outgoing) leaveAs(state outbox.State) error {
 
 // leaveToRepeat holds a letter that may have arrived, and removes any other.
 func (o *outgoing) leaveToRepeat(state sent.State) {
-	if o.letter.MayHaveArrived() {
+	switch {
+	case !o.letter.MayHaveArrived():
+		o.forget(state)
+	case o.errSave != nil:
+		o.forget(sent.GivenUp)
+	default:
 		o.leaveAs(outbox.Held) // the saved letter can be repeated too
-		o.entry().warnOfState(o.entry().copy().Close(sent.GivenUp))
-		return
 	}
-	o.forget(state)
 }
 
 // wait leaves the letter to the outbox.
 func (o *outgoing) wait(next outbox.Letter, t try) error {
 	err := t.err
 	o.letter = next
-	errSave := o.makingRoom(o.update)
+	errSave := o.errSave
+	if errSave == nil {
+		errSave = o.makingRoom(o.update)
+	}
 	isKept := o.errSave == nil && next.Resumes
 	switch {
 	case errSave != nil && !isKept:

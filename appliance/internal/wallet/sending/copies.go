@@ -22,7 +22,7 @@ func (o *outgoing) saveWithCopy(l *outbox.Letter, envelope []byte) error {
 	}
 	save := func() error { return o.slot.Save(*l, envelope) }
 	err := save()
-	if o.finishCopy(started); durable.IsFull(err) {
+	if o.finishCopy(started); durable.IsFull(err) && l.Size < largeLetterBytes { // the room of a copy would not do for a large one
 		return o.makingRoom(save)
 	}
 	return err

@@ -93,8 +93,6 @@ func TestATextThatTheOutboxHasSentGetsAnotherCopy(t *testing.T) {
 	p.read(t)
 	p.try(t, stored)
 	p.wantCopies(t, sent.Sent, sent.Sent)
-	p.age(t)
-	p.read(t)
 	if left, err := os.ReadDir(filepath.Join(string(sent.In(p.Mail)), "pending")); len(left) > 0 || err != nil {
 		t.Errorf("the pending copies are %v, %v; want none", left, err)
 	}
@@ -194,4 +192,14 @@ func TestAMessageThatMayHaveArrivedIsGivenUpAndItsRepeatArrivesOnce(t *testing.T
 	u.answerAll(answer{})
 	wallettest.WantError(t, u.send(t, d), "")
 	u.wantOneEnvelope(t)
+}
+
+func TestARepeatWithoutTheOutboxLeavesTheCopyToTheNextRepeat(t *testing.T) {
+	p := newPenPals(t, relayOff)
+	p.sendLater(t, 1)
+	editAll(t, p.Mail, func(l *outbox.Letter) { l.State = outbox.Started })
+	p.NoOutbox = true
+	p.try(t, relayOff)
+	p.try(t, stored)
+	p.wantCopies(t, sent.Sent)
 }

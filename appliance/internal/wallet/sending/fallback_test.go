@@ -121,3 +121,17 @@ type busyError struct{ transport.Failure }
 func (b busyError) Error() string { return "busy" }
 
 func (b busyError) Unwrap() error { return b.Failure }
+
+func TestAPhotoGoesWholeToAFallbackThatTakesNoRawParts(t *testing.T) {
+	for name, query := range map[string]answer{"the recipient has not read there": {}, "it has no form": noForm} {
+		t.Run(name, func(t *testing.T) {
+			u, photo := newUploading(t, 2), draftWith("look", snapshotBytes)
+			u.offer = rawOffer
+			u.answerAll(mailboxFull, 'p')
+			u.relays[1].answerAll(query, 'g')
+			wallettest.WantError(t, u.send(t, photo), "")
+			u.relays[1].wantWhole(t, photo)
+			u.wantFiles(t)
+		})
+	}
+}

@@ -138,7 +138,7 @@ func TestRawPartsWaitForTheirReaderAndHoldUpNoOtherMessage(t *testing.T) {
 	u.offer = rawOffer
 	u.leaveUpload(t, d, 2)
 	u.change(func() { u.offer = roomyOffer })
-	wallettest.WantSaid(t, u.read(t), "it goes once they run holdmail read")
+	wallettest.WantSaid(t, u.read(t), "once the recipient has run holdmail read")
 	wallettest.WantError(t, u.send(t, other), "")
 	u.want(t, "g"+"ggppppppl", other)
 	u.change(func() { u.offer = rawOffer })

@@ -81,6 +81,8 @@ func (p *parcel) choiceAt(ctx context.Context, r *relay) (choice, error) {
 		hasNoOffer := isUnfit(err) || errors.Is(err, transport.ErrSilent) || isLastTry
 		isThere := func() bool { return r.line.HasConnected() && r.line.Probe(ctx) != transport.Absent } // an agent may fail every request but a post
 		switch {
+		case p.draft.isLarge() && isUnfit(err):
+			err = withoutParts(err)
 		case p.draft.isLarge():
 		case hasNoOffer || isThere():
 			return choice{shape: whole}, nil
@@ -121,20 +123,20 @@ func (p *parcel) offerOf(ctx context.Context, r *relay) (transport.Offer, error)
 	var none transport.Offer
 	switch _, err := p.party.ID.Party(); {
 	case err != nil:
-		return none, withoutParts(errNeedsLookup)
+		return none, unfit{errNeedsLookup}
 	case hasMediator(r.Route):
-		return none, withoutParts(errors.New("the recipient's mediator passes on no parts"))
+		return none, unfit{errors.New("the recipient's mediator passes on no parts")}
 	case p.Via != "":
-		return none, withoutParts(errVia)
+		return none, unfit{errVia}
 	case r.offer != nil:
 		return *r.offer, nil
 	}
 	offer, err := r.line.Offer(ctx, p.party.ID)
 	switch {
 	case errors.Is(err, transport.ErrNoOffer):
-		return none, withoutParts(fmt.Errorf("%s takes no parts, because %w", relayAt(r), err))
+		return none, unfit{fmt.Errorf("%s takes no parts, because %w", relayAt(r), err)}
 	case errors.Is(err, cli.ErrNoTor) && p.Fallback != "" && !p.draft.isLarge() && p.letter.Upload == nil:
-		return none, withoutParts(errFallback)
+		return none, unfit{errFallback}
 	case err == nil:
 		r.offer = &offer
 	}

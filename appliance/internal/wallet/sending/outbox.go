@@ -160,7 +160,7 @@ func cancel(ctx context.Context, entries []entry, names []string) error {
 	means := func(name string, e entry) bool {
 		switch name {
 		case "all":
-			return e.State != outbox.Sent && e.State != outbox.Held
+			return e.State != outbox.Sent
 		case allGivenUp:
 			return e.State == outbox.GivenUp
 		}
@@ -177,7 +177,7 @@ func cancel(ctx context.Context, entries []entry, names []string) error {
 			continue
 		}
 		chosen = append(chosen, e)
-		if e.Upload != nil && e.IsOpen() {
+		if e.Upload != nil && e.State != outbox.GivenUp {
 			defer e.box.StopUpload(e.ID)()
 		}
 	}

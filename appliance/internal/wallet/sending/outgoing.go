@@ -93,7 +93,7 @@ func (o *outgoing) planForDeath(l *outbox.Letter) {
 	switch l.Resumes = needsOutbox && !o.flags.NoOutbox; {
 	case l.State == outbox.Waiting, o.isLeftToFollow(*l):
 		l.State = outbox.Waiting
-	case o.flags.NoOutbox && l.Upload == nil:
+	case o.flags.NoOutbox && !isLong(*l):
 		l.State = outbox.Held
 	default:
 		l.State = outbox.Started

@@ -37,6 +37,7 @@ func (p *parcel) pack(ctx context.Context, c choice) error {
 
 func (p *parcel) packAs(ctx context.Context, s shape) (err error) {
 	l, envelope := p.letter, []byte(nil)
+	l.Upload = nil
 	switch s {
 	case sealed:
 		envelope, err = p.seal(p.draft)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/http/httptrace"
 	"sync"
 	"time"
 
@@ -80,7 +81,7 @@ func (p *parcel) post(ctx context.Context) try {
 	if !p.letter.Draft && !hasKeys(p.party, p.letter.Keys) {
 		return try{err: errNewKeys}
 	}
-	if isGuessed := p.canReshape() && p.taker == nil; p.letter.Draft || isGuessed {
+	if isGuessed := p.canReshape() && p.taker == nil && p.letter.Upload == nil; p.letter.Draft || isGuessed {
 		c := p.choose(ctx)
 		if c.held.err != nil {
 			return c.held
@@ -92,7 +93,10 @@ func (p *parcel) post(ctx context.Context) try {
 		}
 	}
 	if p.letter.Upload != nil {
-		return p.upload(ctx)
+		t := p.upload(ctx)
+		if t.err == nil || !p.findTakerOfWhole(ctx) || p.pack(ctx, choice{shape: whole}) != nil {
+			return t
+		}
 	}
 	t, next := p.postWhole(ctx)
 	if next == whole {
@@ -107,21 +111,39 @@ func (p *parcel) post(ctx context.Context) try {
 	return p.upload(ctx)
 }
 
-// canReshape reports whether the letter is a whole envelope with files that this command may still move into parts.
-func (p *parcel) canReshape() bool {
-	return p.letter.Upload == nil && p.draft.fileBytes() > 0 && !p.letter.MayHaveArrived()
+// canReshape reports whether this command has the files of the letter, and may still give it another shape.
+func (p *parcel) canReshape() bool { return p.draft.fileBytes() > 0 && !p.letter.MayHaveArrived() }
+
+// findTakerOfWhole reports whether a relay that cannot take the parts of a short upload would take its draft in one
+// envelope, as a fallback may. That relay is then called first.
+func (p *parcel) findTakerOfWhole(ctx context.Context) bool {
+	if !p.canReshape() || isLong(p.letter) || ctx.Err() != nil {
+		return false
+	}
+	for _, r := range p.relays {
+		if !isUnfit(r.last.err) {
+			continue
+		}
+		if c, _ := p.choiceAt(ctx, r); c.shape == whole {
+			p.taker, r.last = r, try{}
+			return true
+		}
+	}
+	return false
 }
 
-// postMessage calls send, which posts the letter's own envelope. The outbox first learns that it may arrive, in case the
-// command dies. A full disk does not stop the post.
-func (p *parcel) postMessage(send func() error) error {
-	p.mu.Lock()
+// postMessage calls send, which posts the letter's own envelope. Once it has a connection, the outbox first learns that the
+// letter may arrive, in case the command dies. A full disk does not stop the post.
+func (p *parcel) postMessage(ctx context.Context, send func(context.Context) error) error {
 	before := p.letter.Posted
-	if p.letter.Posted = cmp.Or(before, time.Now()); !p.isMarked {
-		p.update()
+	mark := func(httptrace.GotConnInfo) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if p.letter.Posted = cmp.Or(before, time.Now()); !p.isMarked {
+			p.update()
+		}
 	}
-	p.mu.Unlock()
-	err := send()
+	err := send(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: mark}))
 	if err != nil && !transport.FailureIn(err).MayHaveArrived {
 		p.mu.Lock()
 		defer p.mu.Unlock()

@@ -24,8 +24,13 @@ func (o *outgoing) lock(ctx context.Context) (others []entry, err error) {
 	all := o.retrier.entries()
 	others = slices.DeleteFunc(slices.Clone(all), func(e entry) bool { return e.err != nil || !isSame(e.To, o.to.DID) })
 	for i, e := range slices.Backward(others) {
-		isNewest := i == len(others)-1 && !e.box.IsFollowed(e.ID)
-		if e.IsRepeatable(isNewest) && o.equals(e) && o.lockEarlier(ctx, e) {
+		if !o.equals(e) {
+			continue
+		}
+		later := slices.DeleteFunc(slices.Clone(others[i+1:]), func(e entry) bool { return !e.IsOpen() && e.State != outbox.Held })
+		isNewest := len(later) == 0 && !e.box.IsFollowed(e.ID)
+		holdsUpOthers := e.State == outbox.Waiting && slices.ContainsFunc(later, e.goesBefore) // they rely on its place
+		if !holdsUpOthers && e.IsRepeatable(isNewest) && o.lockEarlier(ctx, e) {
 			if !isNewest {
 				o.letter.Place = nextPlace(all)
 			}

@@ -7,9 +7,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
+	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
@@ -96,7 +98,7 @@ func TestALetterThatWasOvertakenIsNotRepeated(t *testing.T) {
 	}
 }
 
-func TestAHalfFinishedUploadIsResumedByItsRepeatAndIsThenTheNewest(t *testing.T) {
+func TestAHalfFinishedUploadIsResumedByItsRepeatUnlessAnotherMustFollowIt(t *testing.T) {
 	u, video, text, other := newUploading(t, 1), album("video", 9), Draft{Text: "hi"}, album("other", 9)
 	u.leaveUpload(t, video, 7)
 	u.makeLarge(t)
@@ -109,7 +111,7 @@ func TestAHalfFinishedUploadIsResumedByItsRepeatAndIsThenTheNewest(t *testing.T)
 	wallettest.WantTemporary(t, u.send(t, other), true)
 	u.answerAll(answer{})
 	wallettest.WantError(t, u.send(t, video), "")
-	u.want(t, "g"+"w"+"gppl", other, video)
+	u.want(t, "g"+"gppl"+"ww", video, other, video)
 }
 
 func TestARepeatThatWaitsForARunningTrySendsNothingAfterIt(t *testing.T) {
@@ -215,5 +217,25 @@ func TestARepeatThatIsInterruptedWhileItWaitsForTheLockLeavesNoLetter(t *testing
 	wallettest.WantError(t, p.letter(1).Run(ctx), "canceled")
 	if got := len(lettersIn(t, p.Mail)); got != 1 {
 		t.Errorf("the outbox has %d letters, want the first alone", got)
+	}
+}
+
+func TestALetterThatHasEndedLaterIsNotTheNewest(t *testing.T) {
+	p := newPenPals(t, relayOff)
+	p.sendLater(t, 2)
+	putLetter(t, p.retrier(), outbox.Letter{State: outbox.Sent, Since: time.Now(), Place: time.Now().UnixMicro(), To: did.ID(p.To)}) // as in the old form
+	p.theirs.answer.Store(stored)
+	wallettest.WantError(t, run(t, p.letter(2)), "")
+	p.wantPosts(t, 2, 2)
+}
+
+func TestAHeldLetterThatIsRefusedNamesAgainAndCanBeCancelled(t *testing.T) {
+	p := newPenPals(t, relayOff)
+	p.NoOutbox = true
+	p.sendLater(t, 1)
+	wallettest.WantError(t, p.try(t, proxyLimit), "--again sends a new one")
+	p.cancelAll(t)
+	if left := lettersIn(t, p.Mail); len(left) > 0 {
+		t.Errorf("the outbox has %+v, want it empty", left)
 	}
 }

@@ -362,7 +362,7 @@ func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
 			p.giveUp(slot, e, l)
 			return nil
 		}
-		if !l.NextTry.Equal(saved.NextTry) || t.tooLarge || l.Reason != saved.Reason {
+		if !l.NextTry.Equal(saved.NextTry) || l.Reason != saved.Reason {
 			slot.Update(l) // a failure only costs another upload
 		}
 		e.Letter, e.doubtful = l, t.doubtful
@@ -416,6 +416,9 @@ func (p Retrier) tryLetter(ctx context.Context, slot *outbox.Slot, l outbox.Lett
 	c.save = func(l *outbox.Letter, envelope []byte) error { return slot.Save(*l, envelope) }
 	c.load(l, envelope)
 	t := c.attempt(ctx)
+	if c.isMarked && !c.letter.MayHaveArrived() {
+		c.update() // a mark that stays only keeps the letter's shape
+	}
 	return c.letter, t
 }
 
@@ -436,6 +439,7 @@ func finish(slot *outbox.Slot, e entry, end outbox.Letter) {
 		return
 	}
 	if slot.Save(end, nil) == nil {
+		e.warnOfState(e.copy().Close(sent.StateOf(end)))
 		return
 	}
 	if err := removeLetter(slot, e, sent.StateOf(end)); err != nil { // that works on a full disk

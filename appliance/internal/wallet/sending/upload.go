@@ -28,7 +28,6 @@ const (
 
 var (
 	errTooLate = errors.New("it has waited for seven days, after which its recipient no longer keeps the first parts")
-	errNotRaw  = errors.New("its files are encrypted in a form that only holdmail opens, and the recipient has last fetched with another program: it goes once they run holdmail read")
 	errTooSlow = errors.New("the upload takes longer than the relay keeps its first parts")
 )
 
@@ -146,7 +145,7 @@ func (u *uploader) checkOffer(ctx context.Context, r *relay) error {
 		return err
 	}
 	if u.IsRaw && !offer.RawParts && takesParts(offer) {
-		return unfit{errNotRaw}
+		return unfit{fmt.Errorf("only holdmail can open its files, and they go to %s once the recipient has run holdmail read", relayAt(r))}
 	}
 	offer.RawParts = u.IsRaw
 	return checkRoom(offer, r, u.Bytes)
@@ -193,8 +192,8 @@ func (u *uploader) postNext(ctx context.Context, r *relay) (isSent bool, err err
 	case has.Parts > 0 && time.Since(has.Since).Abs() >= maxPartAge(*r.offer):
 		return false, u.restart(r, errTooSlow)
 	case has.Parts == len(u.Parts):
-		err = u.postMessage(func() error {
-			_, err := r.line.SendAfter(u.task.Upload(u.command, u.Bytes, u.Bytes), u.envelope, has.Receipt)
+		err = u.postMessage(u.task.Upload(u.command, u.Bytes, u.Bytes), func(ctx context.Context) error {
+			_, err := r.line.SendAfter(ctx, u.envelope, has.Receipt)
 			return err
 		})
 		isSent = err == nil

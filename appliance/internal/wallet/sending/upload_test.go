@@ -80,6 +80,7 @@ func TestAFallbackGetsAllPartsAndThenGoesOn(t *testing.T) {
 func TestAWaitingUploadOutlastsAMissingOffer(t *testing.T) {
 	u, d := newUploading(t, 1), album("hi", 3)
 	u.leaveUpload(t, d, 1)
+	u.makeLarge(t)
 	u.answerAll(errorPage)
 	wallettest.WantTemporary(t, u.sendWaiting(t), true)
 	u.wantListed(t, "waiting", "(404 Not Found) may be from a proxy")
@@ -226,7 +227,7 @@ func TestWhichInterruptedMessagesTheOutboxFinishes(t *testing.T) {
 		"a killed text":             {Draft{Text: "hi"}, true, false, ""},
 		"an upload after Ctrl-C":    {album("hi", 3), false, false, ""},
 		"a photo after Ctrl-C":      {draftWith("look", snapshotBytes), false, false, ""},
-		"a kill without the outbox": {album("hi", 3), true, true, ""},
+		"a kill without the outbox": {draftWith("look", photoBytes), true, true, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			u, atKill := newUploading(t, 1), t.TempDir()
@@ -404,7 +405,7 @@ func TestWithoutTheOutboxOnlyARepeatGoesOn(t *testing.T) {
 	u, d := newUploading(t, 1), album("hi", 3)
 	u.NoOutbox = true
 	u.leaveUpload(t, d, 1)
-	u.wantListed(t, "interrupted", "1 kB of 3 kB uploaded; it goes only if you repeat")
+	wallettest.WantSaid(t, u.read(t), "")
 	wallettest.WantError(t, u.sendWaiting(t), "")
 	wallettest.WantError(t, u.send(t, d), "")
 	u.want(t, "gppl", d)

@@ -34,7 +34,7 @@ func (p *parcel) goesStraightTo(r *relay) bool { return p.Via == "" && !hasMedia
 // outage. The letter counts as too large if that happens twice, and the relay answers an empty post after each.
 func (p *parcel) sendOrProbe(ctx context.Context, r *relay) (err error) {
 	for range 2 {
-		err = p.postMessage(func() error { return p.sendTo(ctx, r) })
+		err = p.postMessage(ctx, func(ctx context.Context) error { return p.sendTo(ctx, r) })
 		failure := transport.FailureIn(err)
 		isCut := failure.MayHaveArrived && failure.Verdict == verdict.NoWord && len(p.envelope) > maxLetterBytes
 		if !isCut || !p.goesStraightTo(r) || r.line.Probe(ctx) != transport.Present {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
+	"github.com/holdmail/holdmail/appliance/internal/tests/porttest"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
@@ -292,4 +293,15 @@ func TestAPhotoGoesWholeIfItCannotGoInParts(t *testing.T) {
 	u.Mail = filepath.Join(u.Identity, "below a file")
 	wallettest.WantError(t, u.send(t, photo), "")
 	u.want(t, "gw", photo)
+}
+
+func TestALetterThatHasHadNoConnectionOrAClearRefusalCannotHaveArrived(t *testing.T) {
+	for _, relay := range []string{"http://" + porttest.Closed(t), newStandIn(t, mailboxFull).URL} {
+		p := penPals{Send: newSend(t, deadRelay, relay)}
+		p.sendLater(t, 1)
+		p.read(t)
+		if l := lettersIn(t, p.Mail)[0]; l.MayHaveArrived() {
+			t.Errorf("after %q, the letter may have arrived", l.Reason)
+		}
+	}
 }

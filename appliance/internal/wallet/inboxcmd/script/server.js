@@ -9,7 +9,7 @@
  *   isCut: boolean, files: number, state?: string}} Row
  * @typedef {{name: string, saveAs: string, bytes: number, picture: string, video: string, unshown: string, problem: string}} Attachment
  * @typedef {{row: Row, from: string, claim: string, written?: string, error: string, text: string, files: Attachment[]}} Message
- * @typedef {{id: string, written: string, state: string, letter: string, remark: string, text: string,
+ * @typedef {{id: string, to: string, written: string, state: string, letter: string, remark: string, text: string,
  *   notes: string[], upload?: {done: number, bytes: number}}} OwnMessage
  * @typedef {{turns: {received?: Row, own?: OwnMessage}[], unreadBefore: string[], hasAllUnread: boolean, isComplete: boolean,
  *   hasEarlier: boolean, doubtful: number, problem: string}} Conversation
