@@ -140,7 +140,8 @@ func (c conversion) claimOldParts(ctx context.Context, links func(Entry) [][]did
 	}
 	hasStrays, searched := len(loose)+len(claims.numbered) > 0, int(c.in.readCount(searchedFile))
 	for _, e := range append(seen, fresh...) {
-		mayClaim := hasStrays && (e.IsNew() || e.Number > searched)
+		isUnsearched := e.IsNew() || e.Number > searched
+		mayClaim := hasStrays && isUnsearched
 		isUnchecked := paths.IsTaken(c.in.Claims().folderOf(e)) && !c.in.Marks().Has(e, checked)
 		var err error
 		if mayClaim || isUnchecked {

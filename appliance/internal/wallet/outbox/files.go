@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -116,12 +117,16 @@ func (o Outbox) read(id string) (stored, error) {
 
 // readState gives a letter its latest record.
 func (o Outbox) readState(s *stored) error {
-	text, err := os.ReadFile(o.path(s.ID + stateSuffix))
+	f, err := durable.OpenFile(o.path(s.ID+stateSuffix), os.O_RDONLY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+	if err != nil {
+		return err
+	}
+	defer f.Close()
 	var latest state
-	if err := cmp.Or(err, json.Unmarshal(text, &latest)); err != nil || latest.Of != s.sum {
+	if err := json.NewDecoder(io.LimitReader(f, maxFile)).Decode(&latest); err != nil || latest.Of != s.sum {
 		return err
 	}
 	if s.Record = latest.Record; s.Upload != nil {
