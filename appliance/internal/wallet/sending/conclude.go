@@ -140,7 +140,8 @@ func (o *outgoing) giveUp(end outbox.Letter, err error) error {
 // first send with them would have been queued.
 func (o *outgoing) stillWaiting(next outbox.Letter, t try) error {
 	wouldFail := o.flags.NoOutbox || !cli.IsTemporary(t.err) || isUnfit(t.err)
-	if keepsOptions := t.otherOptions && wouldFail; !t.interrupted && !keepsOptions {
+	keepsOptions := t.otherOptions && wouldFail
+	if !t.interrupted && !keepsOptions {
 		o.letter, o.letter.Options = next, o.options
 		o.update() // if saving fails, the letter still waits as it was
 	}

@@ -143,7 +143,8 @@ func (d Draft) isLarge() bool { return d.Bytes() > MaxWholeBytes }
 func (d Draft) read(ctx context.Context, notify notice.Func, isRepeatable bool) error {
 	needsDigests := isRepeatable || slices.ContainsFunc(d.files, func(f file) bool { return f.mayChange })
 	isKept := !d.isLarge()
-	if isLeftForLater := !isKept && !needsDigests; isLeftForLater || d.Bytes() > MaxDraftBytes {
+	isLeftForLater := !isKept && !needsDigests
+	if isLeftForLater || d.Bytes() > MaxDraftBytes {
 		return nil
 	}
 	task := notify.Begin("reading", d.Bytes())

@@ -94,7 +94,8 @@ func (p *parcel) choiceAt(ctx context.Context, r *relay) (choice, error) {
 	}
 	d := p.draft
 	fitsWhole := !d.isLarge() && d.leastEnvelope() <= offer.UploadLimit
-	if prefersWhole := fitsWhole && !offer.RawParts; prefersWhole || d.isSmall() {
+	prefersWhole := fitsWhole && !offer.RawParts
+	if prefersWhole || d.isSmall() {
 		return choice{shape: whole}, nil
 	}
 	err = cmp.Or(checkRoom(offer, r, d.Bytes()), p.keepSmallFiles())

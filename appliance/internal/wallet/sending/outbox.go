@@ -29,7 +29,8 @@ type Listed struct {
 func (p Retrier) List() (letters []Listed, err error) {
 	entries, err := p.allEntries()
 	for _, e := range entries {
-		if isShown := !e.IsForgotten() && e.State != outbox.Held; isShown || e.err != nil {
+		isShown := !e.IsForgotten() && e.State != outbox.Held
+		if isShown || e.err != nil {
 			l := e.listed()
 			l.Reason += p.revivalAdvice(e.Letter)
 			letters = append(letters, l)

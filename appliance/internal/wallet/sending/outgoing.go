@@ -114,7 +114,8 @@ func (o *outgoing) enqueue(ctx context.Context) error {
 	if c.held.err != nil {
 		o.known = &c.held
 	}
-	if staysInMemory := o.flags.NoOutbox || !o.hasKey(); c.shape == sealed && staysInMemory {
+	staysInMemory := o.flags.NoOutbox || !o.hasKey()
+	if c.shape == sealed && staysInMemory {
 		o.letter.Draft, o.errSave = true, errors.New("there is no key to encrypt it with")
 		return nil
 	}

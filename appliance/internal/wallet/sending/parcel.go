@@ -81,7 +81,8 @@ func (p *parcel) post(ctx context.Context) try {
 	if !p.letter.Draft && !hasKeys(p.party, p.letter.Keys) {
 		return try{err: errNewKeys}
 	}
-	if isGuessed := p.canReshape() && p.taker == nil && p.letter.Upload == nil; p.letter.Draft || isGuessed {
+	isGuessed := p.canReshape() && p.taker == nil && p.letter.Upload == nil
+	if p.letter.Draft || isGuessed {
 		c := p.choose(ctx)
 		if c.held.err != nil {
 			return c.held

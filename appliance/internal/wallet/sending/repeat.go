@@ -84,7 +84,8 @@ func (o *outgoing) lockEarlier(ctx context.Context, e entry) bool {
 	hasOldKeys := o.party.ID != "" && !l.Draft && !hasKeys(o.party, l.Keys)
 	lacksParts := l.Upload != nil && slot.CheckParts() != nil
 	isUsable := l.Size > 0 && !l.IsTooLate() && !hasOldKeys && !lacksParts
-	if isGone := !isUsable && l.State != outbox.Sent; isGone || err != nil {
+	isGone := !isUsable && l.State != outbox.Sent
+	if isGone || err != nil {
 		slot.Unlock()
 		return false
 	}

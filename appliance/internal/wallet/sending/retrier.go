@@ -311,7 +311,8 @@ func withSlot(e entry, f func(slot *outbox.Slot, saved outbox.Letter, envelope [
 // tried, so a relay that is off costs few attempts. A later round also skips a letter that has failed for a lasting reason.
 func (p Retrier) tryQueue(ctx context.Context, q queue) (left queue) {
 	for _, e := range q {
-		if isLasting := e.TooLarge || !cli.IsTemporary(e.cause); e.cause != nil && isLasting {
+		isLasting := e.TooLarge || !cli.IsTemporary(e.cause)
+		if e.cause != nil && isLasting {
 			left = append(left, e)
 			continue
 		}
