@@ -272,8 +272,13 @@ func headFields() []headField {
 // fileOf returns the file of a closed store after fill.
 func fileOf(t *testing.T, fill func(*Store)) []byte {
 	t.Helper()
+	return fileWith(t, everyKindOptions(), fill)
+}
+
+func fileWith(t *testing.T, o Options, fill func(*Store)) []byte {
+	t.Helper()
 	path := filepath.Join(t.TempDir(), "holdmail.db")
-	s := mustOpen(t, path, everyKindOptions())
+	s := mustOpen(t, path, o)
 	fill(s)
 	must(t, s.Close())
 	raw, err := os.ReadFile(path)

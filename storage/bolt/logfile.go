@@ -86,7 +86,7 @@ func readRedo(db *bbolt.DB, f io.ReaderAt) (o *layered.Overlay, err error) {
 		}
 		found := redo.Read(f, redo.Place{ID: named.id, Offset: redoOffset(tx), Bytes: named.bytes}, head.Get(secretKey), named.commit)
 		if found.Commit != named.commit {
-			return fmt.Errorf("the disk has lost commits that it had confirmed: the last is %d, and the redo log follows %d: %w", named.commit, found.Commit, errDamaged)
+			return fmt.Errorf("its last commit is %d, but its redo log follows commit %d: %w", named.commit, found.Commit, errDamaged)
 		}
 		changes, errReplay := overlay.Replay(found.Records)
 		o, lost = layered.NewOverlay(tx.ID(), changes), found.Lost || errReplay != nil

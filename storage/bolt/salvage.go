@@ -73,7 +73,7 @@ func salvage(ctx context.Context, from, to string, o Options, lost func(string))
 	if err := s.readVersion(); err != nil {
 		return done, err
 	}
-	s.addRedo(s.logs)
+	s.addRedo()
 	if err := s.create(to, o); err != nil {
 		if errors.Is(err, errDamaged) { // the damage is in the new file, which is gone
 			return done, err

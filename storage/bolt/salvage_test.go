@@ -524,7 +524,7 @@ func TestSalvageCopiesMailThatTheIndexAndTheRecordDisagreeAbout(t *testing.T) {
 
 func TestSalvageNamesALostMessageBesideOneThatItRecovers(t *testing.T) {
 	var id string
-	raw := fileOf(t, func(s *Store) {
+	raw := fileWith(t, OptionsWithoutLog(everyKindOptions()), func(s *Store) { // a log would still have the message
 		s.mustAdd(t, letter(1), "ann")
 		id = s.mustAdd(t, letter(2), "ann")[0]
 	})

@@ -129,14 +129,12 @@ func (l *salvagedLog) mayBeUnreachable(key []byte) bool {
 	return l.incomplete || l.isLater(key) || l.inGap(key)
 }
 
-// copyUnreachable copies the records that the tree lacks from any other leaves.
+// copyUnreachable copies the records that the tree lacks from any other leaves, and from the redo logs.
 func (l *salvagedLog) copyUnreachable() error {
 	bodies := map[string]pages.Tree{} // a body may be on the leaf behind its record
-	err := l.unread().Scan(l.ctx, func(_ pages.ID, all []pages.Element) error {
-		for _, e := range all {
-			if e.Bucket != nil && len(e.Key) == l.keyBytes+1 && l.mayBeUnreachable(e.Key) {
-				bodies[string(e.Key)] = *e.Bucket
-			}
+	err := l.scanUnreachable(func(e pages.Element) error {
+		if e.Bucket != nil && len(e.Key) == l.keyBytes+1 {
+			bodies[string(e.Key)] = *e.Bucket
 		}
 		return nil
 	})
@@ -147,17 +145,35 @@ func (l *salvagedLog) copyUnreachable() error {
 	for _, key := range l.unlisted {
 		tried[string(key)] = true
 	}
-	return l.unread().Scan(l.ctx, func(_ pages.ID, all []pages.Element) (err error) {
+	return l.scanUnreachable(func(e pages.Element) (err error) {
+		if e.Bucket == nil && len(e.Key) == l.keyBytes && !tried[string(e.Key)] && !l.isCopied(e.Key) {
+			tried[string(e.Key)], err = l.unreachableRecord(e, bodies[string(bodyKey(e.Key))])
+		}
+		return err
+	})
+}
+
+// scanUnreachable calls element for each key that may be a record or a body to which no branch leads. The logs come last,
+// because their bodies need no page.
+func (l *salvagedLog) scanUnreachable(element func(pages.Element) error) error {
+	each := func(e pages.Element) error {
+		if len(e.Key) < l.keyBytes || !l.mayBeUnreachable(e.Key) {
+			return nil
+		}
+		return element(e)
+	}
+	err := l.unread().Scan(l.ctx, func(_ pages.ID, all []pages.Element) error {
 		for _, e := range all {
-			if e.Bucket != nil || len(e.Key) != l.keyBytes || !l.mayBeUnreachable(e.Key) || tried[string(e.Key)] || l.isCopied(e.Key) {
-				continue
-			}
-			if tried[string(e.Key)], err = l.unreachableRecord(e, bodies[string(bodyKey(e.Key))]); err != nil {
+			if err := each(e); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
+	if err != nil {
+		return err
+	}
+	return l.scanLogs(l.layout.records, each)
 }
 
 // isCopied reports whether the new store has a record.

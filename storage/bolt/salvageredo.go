@@ -15,20 +15,23 @@ type salvagedRedo struct {
 	followsRoot bool // the root is known to be of that commit
 }
 
-// addRedo adds the changes of the newest redo log to the root and the head. found are all logs that the file seems to
-// have, including the remains of earlier ones.
-func (s *salvager) addRedo(found []redo.Place) {
-	secret := s.value(s.head, secretKey)
+// logSecret returns the secret that verifies the sectors of a log, or nil if it may be damaged.
+func (s *salvager) logSecret() []byte {
 	if s.headDamaged {
-		secret = nil
+		return nil
 	}
-	found = s.withOwnLogs(found, s.head, secret)
-	newest, named := s.namedRedo(found, s.head, secret)
-	for _, p := range found {
-		// Anybody's bytes may look like a log. Without the secret, only the lack of a root justifies reading them.
-		if secret == nil && p.ID != named && !s.root.Missing() {
-			continue
-		}
+	return s.value(s.head, secretKey)
+}
+
+// addRedo adds the changes of the newest redo log to the root and the head, and drops the logs that must not be read.
+func (s *salvager) addRedo() {
+	secret := s.logSecret()
+	s.logs = s.withOwnLogs(s.logs, s.head, secret)
+	newest, named := s.namedRedo(s.logs, s.head, secret)
+	if secret == nil && !s.root.Missing() { // anybody's bytes may look like a log, so only the lack of a root justifies reading them
+		s.logs = slices.DeleteFunc(s.logs, func(p redo.Place) bool { return p.ID != named })
+	}
+	for _, p := range s.logs {
 		other := replayed(redo.Read(s.old, p, secret, 0))
 		if s.compareRoots(s.root.With(other.changes), s.root.With(newest.changes)) > 0 {
 			newest = other
@@ -74,6 +77,20 @@ func (s *salvager) namedRedo(found []redo.Place, head pages.Tree, secret []byte)
 	r = replayed(contents)
 	r.followsRoot = contents.Commit == named.commit
 	return r, named.id
+}
+
+// scanLogs calls element for each key of a bucket that a record in any log has set, whichever commit it follows. A copy
+// of a file in use may lack the pages of that commit.
+func (s *salvager) scanLogs(bucket []byte, element func(pages.Element) error) error {
+	for _, p := range s.logs {
+		changes, _ := overlay.Replay(redo.ReadAll(s.old, p, s.logSecret())) // it returns what can be read
+		logged := pages.Tree{}.With(changes.At(overlay.Path{bucket}))
+		err := s.file.Walk(s.ctx, logged, pages.Visitor{Element: element, Damaged: func(_, _ []byte, _ error) error { return nil }})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func replayed(c redo.Contents) salvagedRedo {

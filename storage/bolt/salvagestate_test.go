@@ -157,6 +157,37 @@ func testACopyOfAStoreInUseIsDamagedAndSalvageHelps(t *testing.T, o Options) {
 	}
 }
 
+// A backup tool has read all before the log when a commit takes the log in. Only the log then has the changes before it.
+func TestSalvageOfACopyUsesTheRecordsOfAnEarlierCommit(t *testing.T) {
+	for name, withLate := range map[string]bool{"a record follows the commit": true, "no record follows": false} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorkloadWithoutLog(t, 30)
+			w.do(w.add("freed", 200_000, "ann"))
+			w.beginLog()
+			w.do(w.remove("freed", "ann"), w.setRow("x1", "a later record overwrites this one"))
+			w.do(w.add("small", 300, "ann"), w.add("large", 5000, "ann"), w.add("shared", 300, "ann", "bob"), w.add("removed", 300, "cid"))
+			w.do(w.remove("removed", "cid"), func() error { _, err := w.deliver(t, labelled("webhook", 3000), "hook"); return err })
+			confirmed, front := w.now(), w.crash()[:w.redo.writer.Offset]
+			w.do(w.add("photo", 30_000, "bob"))
+			if withLate {
+				w.do(w.add("late", 100, "bob"))
+			}
+			path := writeStore(t, slices.Concat(front, w.crash()[len(front):]))
+			_, err := Salvage(t.Context(), path, path+".new", w.options, func(string) {})
+			must(t, err)
+			got := servedBy(t, mustOpen(t, path+".new", w.options))
+			for _, key := range confirmed.changedKeys(got) {
+				if confirmed[key] != "" && !strings.HasPrefix(key, "row") {
+					t.Errorf("%s is %q, want %q", key, got[key], confirmed[key])
+				}
+			}
+			if id := got.id("mail cid", "removed"); id != nil {
+				t.Errorf("message %s is back, although the log has its removal", id)
+			}
+		})
+	}
+}
+
 // Otherwise salvage would search the free pages of a whole file, and bring back what was removed.
 func TestSalvageTrustsAWholeStore(t *testing.T) {
 	file := newEveryKind(t, 3)
@@ -210,8 +241,9 @@ func testSalvageGoesOnWithoutAFirstPageThatTheDiskCannotRead(t *testing.T, o Opt
 	must(t, s.findRoot())
 	logs, err := redo.Find(t.Context(), s.old, s.size)
 	must(t, err)
+	s.logs = logs
 	s.findHead()
-	s.addRedo(logs)
+	s.addRedo()
 	must(t, s.create(to, smallOptions()))
 	if n := lacking(t, mustOpen(t, to, smallOptions()), last); n > 0 {
 		t.Errorf("the salvaged store lacks %d messages, want none", n)

@@ -64,7 +64,7 @@ func report(found control.Findings) error {
 	for _, what := range found.Damaged {
 		fmt.Println(" ", terminal.Line(what))
 	}
-	return errors.New(`some of the mail is damaged: check the disk; "holdmail salvage" copies the rest into a new database`)
+	return errors.New("some of the mail is damaged (" + boltfile.DamageCauses + `): "holdmail salvage" copies the rest into a new database`)
 }
 
 // checkFile copies the file into a temporary folder beside it, because a relay may convert its

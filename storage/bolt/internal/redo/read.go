@@ -1,6 +1,7 @@
 package redo
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"slices"
@@ -41,6 +42,25 @@ func Read(f io.ReaderAt, p Place, secret []byte, commit uint64) Contents {
 		c.Lost = c.Lost || !slices.ContainsFunc(log[end:][:blockSectors], func(s sector) bool { return s.whole })
 	}
 	return c
+}
+
+// ReadAll returns the whole records of all commits that a log still has, oldest first. A new record overwrites only as
+// many blocks as it needs, so those of earlier commits stay behind it.
+func ReadAll(f io.ReaderAt, p Place, secret []byte) (records [][]byte) {
+	log := readSectors(f, p, secret)
+	var begun []record
+	for i, s := range log {
+		if s.record.bytes > 0 && s.record.first == i {
+			begun = append(begun, s.record)
+		}
+	}
+	slices.SortStableFunc(begun, func(a, b record) int { return cmp.Compare(a.commit, b.commit) })
+	for _, r := range begun {
+		if content, whole := join(log[r.first:r.end()], r); whole {
+			records = append(records, content)
+		}
+	}
+	return records
 }
 
 // sector is a sector that was read. It is zero unless it is whole.
