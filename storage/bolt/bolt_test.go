@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt"
@@ -14,16 +15,17 @@ import (
 
 func open(t testing.TB, path string, o storage.Options) storagetest.Engine {
 	t.Helper()
-	return openWith(t, path, bolt.Options{Options: o})
+	return engine(t, openWith(t, path, bolt.Options{Options: o}))
 }
 
-func openWith(t testing.TB, path string, o bolt.Options) storagetest.Engine {
+func openWith(t testing.TB, path string, o bolt.Options) *bolt.Store {
 	t.Helper()
+	o.DiskTimeout = 10 * time.Minute
 	s, err := bolt.Open(path, o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return engine(t, s)
+	return s
 }
 
 func engine(t testing.TB, s *bolt.Store) storagetest.Engine {
@@ -80,11 +82,13 @@ func durable(t testing.TB) storagetest.Durable {
 
 func durableWith(t testing.TB, change func(bolt.Options) bolt.Options) storagetest.Durable {
 	path := filepath.Join(t.TempDir(), "holdmail.db")
+	var last *bolt.Store
 	return storagetest.Durable{
 		Open: func(t testing.TB, o storage.Options) storagetest.Engine {
-			return openWith(t, path, change(bolt.Options{Options: o}))
+			last = openWith(t, path, change(bolt.Options{Options: o}))
+			return engine(t, last)
 		},
-		Crash: func(t testing.TB) { replaceByCopy(t, path) },
+		Crash: func(t testing.TB) { replaceByCopy(t, path, last.Crash(t)) },
 		Damage: func(t testing.TB, text string) {
 			raw, err := os.ReadFile(path)
 			if err != nil {
@@ -139,14 +143,9 @@ func TestBoltWithALogOfTwoRecords(t *testing.T) {
 
 // replaceByCopy replaces the file by a copy. The copy is what a crash at this moment would
 // leave, because a store that has the old file open can no longer change it.
-func replaceByCopy(t testing.TB, path string) {
+func replaceByCopy(t testing.TB, path string, raw []byte) {
 	t.Helper()
-	from, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer from.Close()
-	if err := sparsetest.Copy(path+".copy", from); err != nil {
+	if err := sparsetest.WriteFile(path+".copy", raw); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Rename(path+".copy", path); err != nil {

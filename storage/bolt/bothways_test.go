@@ -69,9 +69,22 @@ func (s *Store) beginOverlay(t testing.TB) {
 // wantOverlay fails the test if the store may have a redo log, and its last change is not in one.
 func (s *Store) wantOverlay(t testing.TB) {
 	t.Helper()
+	s.awaitWriter(t)
 	if s.opts.isLogged() && s.durable.Overlay() == nil {
 		t.Fatal("the last change is in a commit, want it in the redo log")
 	}
+}
+
+// awaitWriter waits for what the writer does after an answer, such as creating the redo log.
+func (s *Store) awaitWriter(t testing.TB) {
+	_ = s.betweenCommits(t.Context(), func() error { return nil }) // a store that is closed or broken does nothing more
+}
+
+// Crash returns what a kill would leave of the file while the writer is idle.
+func (s *Store) Crash(t testing.TB) []byte {
+	t.Helper()
+	s.awaitWriter(t)
+	return bytesOf(t, s.path)
 }
 
 // commitOverlay puts all changes so far into pages. A redo log stays, and takes the next small change.

@@ -125,6 +125,7 @@ func TestACrashWhileTheFileIsReplacedLeavesTheStore(t *testing.T) {
 	s.beginOverlay(t)
 	mustCompact(t, s)
 	s.mustAdd(t, []byte("more"), "ann")
+	s.awaitWriter(t)
 	for _, tt := range []struct {
 		path string
 		want [][]byte

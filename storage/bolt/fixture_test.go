@@ -98,12 +98,8 @@ func fillFixture(t *testing.T, s *Store) {
 // crashAndClose closes a store, and returns the path of a copy from before.
 func crashAndClose(t *testing.T, s *Store) (crashed string) {
 	t.Helper()
-	raw, err := os.ReadFile(s.path)
-	if err != nil {
-		t.Fatal(err)
-	}
 	crashed = s.path + "-crashed"
-	if err := sparsetest.WriteFile(crashed, raw); err != nil {
+	if err := sparsetest.WriteFile(crashed, s.Crash(t)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Close(); err != nil {

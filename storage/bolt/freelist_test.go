@@ -267,6 +267,7 @@ func TestStoreRecoversIfTheListOfFreePagesCannotBeWritten(t *testing.T) {
 		return t.deposit(d)
 	})))
 	must(t, errDup)
+	s.awaitWriter(t)
 	s.writer.repairs.Wait()
 	wantFreeList(t, s, bbolt.FreelistMapType)
 	if failures, _ := s.writer.failures.summary(); failures != 1 {

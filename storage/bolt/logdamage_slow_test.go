@@ -24,33 +24,35 @@ import (
 type harm struct {
 	name  string
 	bytes int
-	apply func(t *testing.T, part []byte, offset int)
+	apply func(part []byte, offset int) error // it may affect only the calling goroutine
 }
 
 func harms() []harm {
-	zeros := func(_ *testing.T, part []byte, _ int) { clear(part) }
+	zeros := func(part []byte, _ int) error { clear(part); return nil }
 	return []harm{
 		{"zeros in a sector", diskSector, zeros},
-		{"a changed bit", diskSector, func(_ *testing.T, part []byte, offset int) { part[offset/diskSector*37%diskSector] ^= 4 }},
+		{"a changed bit", diskSector, func(part []byte, offset int) error { part[offset/diskSector*37%diskSector] ^= 4; return nil }},
 		{"zeros in a block", redo.BlockBytes, zeros},
-		{"a read error", redo.BlockBytes, func(t *testing.T, part []byte, offset int) { failReads(t, offset, len(part)) }},
+		{"a read error", redo.BlockBytes, func(part []byte, offset int) error { return failReads(offset, len(part)) }},
 	}
 }
 
 func (h harm) inCopy(t *testing.T, raw []byte, offset int) []byte {
 	raw = bytes.Clone(raw)
-	h.apply(t, raw[offset:][:h.bytes], offset)
+	must(t, h.apply(raw[offset:][:h.bytes], offset))
 	return raw
 }
 
-func (h harm) inFile(t *testing.T, path string, offset int) {
-	f, err := os.OpenFile(path, os.O_RDWR, 0)
+// inFile harms the file of an open store, for the test and for the writer.
+func (h harm) inFile(t *testing.T, s *Store, offset int) {
+	f, err := os.OpenFile(s.path, os.O_RDWR, 0)
 	must(t, err)
 	defer f.Close()
 	part := make([]byte, h.bytes)
 	_, err = f.ReadAt(part, int64(offset))
 	must(t, err)
-	h.apply(t, part, offset)
+	must(t, s.betweenCommits(t.Context(), func() error { return h.apply(bytes.Clone(part), offset) }))
+	must(t, h.apply(part, offset))
 	_, err = f.WriteAt(part, int64(offset))
 	must(t, err)
 }
@@ -110,7 +112,7 @@ func openUnverified(t *testing.T, path string, o Options) *Store {
 func TestDamageInTheLogOfARunningStoreCostsNothing(t *testing.T) {
 	eachPartOfAShortLog(t, func(t *testing.T, h harm, at int) {
 		w := newShortLog(t)
-		h.inFile(t, w.path, int(w.redo.writer.Offset)+at)
+		h.inFile(t, w.Store, int(w.redo.writer.Offset)+at)
 		servedBy(t, w.Store).want(t, "the store", w.now())
 		wouldLose := len(redo.Read(w.dbFile, w.redo.writer.Place, w.names.Secret[:], uint64(w.writer.committed)).Records) < 3
 		if damaged := damageIn(t, w.Store); wouldLose && len(damaged) == 0 {
@@ -311,7 +313,7 @@ func TestADamagedPageBelowTheOverlayStopsNoOtherMailbox(t *testing.T) {
 			skipSyncs(t)
 			w := newLoggedWorkload(t)
 			answered := w.now()
-			zeroPage().inFile(t, w.path, id*pageBytes)
+			zeroPage().inFile(t, w.Store, id*pageBytes)
 			if id < 2 { // bbolt may fall back to the commit before, so the store must stop
 				_ = w.Probe(t.Context())
 				w.wantAllOrAReport(answered)
@@ -354,7 +356,7 @@ func (w *workload) zeroLeafOf(label string) {
 	raw := w.crash()
 	for _, id := range w.pagesBesideTheLog() {
 		if bytes.Contains(raw[id*pageBytes:][:pageBytes], []byte(label+":")) {
-			zeroPage().inFile(w.t, w.path, id*pageBytes)
+			zeroPage().inFile(w.t, w.Store, id*pageBytes)
 		}
 	}
 }

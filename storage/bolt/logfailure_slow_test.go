@@ -30,14 +30,21 @@ func (d *watchedDisk) failCall(number int, errno unix.Errno, change func() error
 	return calls, err
 }
 
+// failing makes a change to a store, during which one call to the disk may fail.
+type failing func(s *Store, change func() error) error
+
 // eachFailure calls test without a failure, and then with a failure of each call that it has made. The short form leaves
 // out most writes that no sync follows.
-func eachFailure(t *testing.T, name string, test func(t *testing.T, fail func(change func() error) error)) {
+func eachFailure(t *testing.T, name string, test func(t *testing.T, fail failing)) {
 	run := func(number int, errno unix.Errno) (calls []bool) {
 		t.Run(fmt.Sprint(name, ", call ", number, ", ", errno), func(t *testing.T) {
 			disk := watchDisk(t)
-			test(t, func(change func() error) (err error) {
-				calls, err = disk.failCall(number, errno, change)
+			test(t, func(s *Store, change func() error) (err error) {
+				disk.follow(s)
+				calls, err = disk.failCall(number, errno, func() error {
+					defer s.awaitWriter(t)
+					return change()
+				})
 				return err
 			})
 			if number == 0 && !slices.Contains(calls, true) {
@@ -56,14 +63,14 @@ func eachFailure(t *testing.T, name string, test func(t *testing.T, fail func(ch
 }
 
 func TestAFailedWriteOrSyncLosesNothingAndRefusesNothingThatThenExists(t *testing.T) {
-	eachFailure(t, "creating the log", func(t *testing.T, fail func(func() error) error) {
+	eachFailure(t, "creating the log", func(t *testing.T, fail failing) {
 		w := newWorkloadWithoutLog(t, 6)
-		w.wantOutcome(fail(w.add("doubtful", 100, "ann")))
+		w.wantOutcome(fail(w.Store, w.add("doubtful", 100, "ann")))
 	})
 	for name, size := range map[string]int{"a record": 5000, "a full log": 9000} {
-		eachFailure(t, name, func(t *testing.T, fail func(func() error) error) {
+		eachFailure(t, name, func(t *testing.T, fail failing) {
 			w := newShortLog(t)
-			w.wantOutcome(fail(w.add("doubtful", size, "ann")))
+			w.wantOutcome(fail(w.Store, w.add("doubtful", size, "ann")))
 		})
 	}
 }
@@ -109,15 +116,15 @@ func TestAFailedWriteOrSyncOfTheStopOrTheReplayLosesNothing(t *testing.T) {
 			t.Errorf("the next start: got %q, want no damage", damageIn(t, s))
 		}
 	}
-	eachFailure(t, "the stop", func(t *testing.T, fail func(func() error) error) {
+	eachFailure(t, "the stop", func(t *testing.T, fail failing) {
 		w := newShortLog(t)
-		_ = fail(w.Close) // it may report the failure
+		_ = fail(w.Store, w.Close) // it may report the failure
 		wantAll(t, w)
 	})
-	eachFailure(t, "the replay", func(t *testing.T, fail func(func() error) error) {
+	eachFailure(t, "the replay", func(t *testing.T, fail failing) {
 		w := newShortLog(t)
 		path := writeStore(t, w.crash())
-		must(t, fail(func() (err error) { w.Store, err = Open(path, w.options); return err }))
+		must(t, fail(w.Store, func() (err error) { w.Store, err = Open(path, w.options); return err }))
 		servedBy(t, w.Store).want(t, "the start", w.now())
 		must(t, w.Close())
 		wantAll(t, w)
@@ -135,7 +142,7 @@ func TestTheOverlayIsServedWhileTheStoreIsReadOnly(t *testing.T) {
 		}
 		return os.OpenFile(path, flag, mode)
 	}
-	w.Store = mustOpen(t, w.path, o)
+	w.Store = disk.follow(mustOpen(t, w.path, o))
 	w.beginLog()
 	w.do(w.everyChange()...)
 	isReadOnly.Store(true)
@@ -166,7 +173,7 @@ func TestTheOverlayOutlastsAFailedCommitThatTheDiskShowsOnlyForAWhile(t *testing
 		}
 		return f, err
 	}
-	w.Store = mustOpen(t, w.path, o)
+	w.Store = disk.follow(mustOpen(t, w.path, o))
 	w.beginLog()
 	w.do(w.add("answered", 100, "ann"))
 	firstPages = w.crash()[:2*pageBytes]
@@ -194,6 +201,7 @@ func TestAFailedSyncAfterADamagedPageStopsTheWriting(t *testing.T) {
 	for failing := 1; failing <= 2; failing++ {
 		t.Run(fmt.Sprint("sync ", failing), func(t *testing.T) {
 			disk, w := watchDisk(t), newWorkloadWithoutLog(t, 6)
+			disk.follow(w.Store)
 			d, err := w.newDeposit([]storage.Envelope{{Recipients: []string{"ann"}, Body: labelled("doubtful", 100)}})
 			must(t, err)
 			runs, syncs := 0, 0
@@ -272,7 +280,7 @@ func TestAScatteredOverlayIsCommittedOnAFullDisk(t *testing.T) {
 			path := s.path
 			if name == "a kill" {
 				path += ".killed"
-				must(t, os.WriteFile(path, bytesOf(t, s.path), 0o600))
+				must(t, os.WriteFile(path, s.Crash(t), 0o600))
 			}
 			fillDisk(t, disk)
 			switch name {

@@ -54,6 +54,13 @@ type cutRecorder struct {
 	cuts   []powerCut
 }
 
+func newCutRecorder(t *testing.T, blocks int) *cutRecorder {
+	r := &cutRecorder{disk: watchDisk(t), workload: newWorkloadWithoutLog(t, blocks)}
+	r.disk.follow(r.Store)
+	r.synced = withoutZeros(r.crash())
+	return r
+}
+
 func withoutZeros(raw []byte) []byte { return bytes.Clone(bytes.TrimRight(raw, "\x00")) }
 
 // record makes a change to the file at path, and wants so many syncs, unless that is 0.
@@ -61,7 +68,7 @@ func (r *cutRecorder) record(name, path string, syncs int, change func() error) 
 	r.t.Helper()
 	first, before := len(r.cuts), r.now()
 	r.do(func() error {
-		return r.disk.during(change, func(isSync bool) unix.Errno {
+		return r.disk.during(r.settled(change), func(isSync bool) unix.Errno {
 			if isSync {
 				raw, err := os.ReadFile(path)
 				if err != nil {
@@ -88,9 +95,8 @@ func (r *cutRecorder) record(name, path string, syncs int, change func() error) 
 
 // recordCuts goes through the life of three logs.
 func recordCuts(t *testing.T) *cutRecorder {
-	r := &cutRecorder{disk: watchDisk(t), workload: newWorkloadWithoutLog(t, 16)}
+	r := newCutRecorder(t, 16)
 	path := r.path
-	r.synced = withoutZeros(r.crash())
 	r.record("creating the log", path, 4, r.setRow("x0", "begins the log"))
 	for i, change := range r.everyChange() { // they fill the log once
 		r.record(fmt.Sprint("change ", i), path, 0, change)
@@ -101,14 +107,14 @@ func recordCuts(t *testing.T) *cutRecorder {
 		if err := r.Close(); err != nil {
 			return err
 		}
-		r.Store = mustOpen(t, path, r.options)
+		r.Store = r.disk.follow(mustOpen(t, path, r.options))
 		return nil
 	})
 	r.record("creating the second log", path, 0, r.add("second log", 100, "bob"))
 	r.record("a record in the second log", path, 1, r.remove("small", "ann"))
 	path = writeStore(t, r.crash())
 	r.record("the replay", path, 2, func() error {
-		r.Store = mustOpen(t, path, r.options)
+		r.Store = r.disk.follow(mustOpen(t, path, r.options))
 		return nil
 	})
 	r.record("creating the third log", path, 0, r.add("third log", 100, "bob"))
@@ -143,8 +149,7 @@ func TestEveryCommandHasAllThatWasAnsweredAfterAPowerCut(t *testing.T) {
 
 // The root of such a commit is the newest in the file, although the first two pages do not name it.
 func TestSalvagePrefersTheLogToACommitThatLacksASector(t *testing.T) {
-	r := &cutRecorder{disk: watchDisk(t), workload: newWorkloadWithoutLog(t, 2)}
-	r.synced = withoutZeros(r.crash())
+	r := newCutRecorder(t, 2)
 	r.record("creating the log", r.path, 4, r.setRow("x0", "begins the log"))
 	r.record("a record", r.path, 1, r.add("first", 1500, "ann"))
 	r.record("a record", r.path, 1, r.add("second", 3000, "bob"))
@@ -279,9 +284,9 @@ func TestAStoreWhoseOnlyMailIsInTheLogIsNotEmpty(t *testing.T) {
 	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
 	s.mustRemove(t, "ann", s.mustAdd(t, []byte("removed"), "ann"))
 	must(t, s.Probe(t.Context()))
-	before := writeStore(t, bytesOf(t, s.path))
+	before := writeStore(t, s.Crash(t))
 	s.mustAdd(t, []byte("logged"), "ann")
-	after := writeStore(t, bytesOf(t, s.path))
+	after := writeStore(t, s.Crash(t))
 	for path, want := range map[string]bool{before: true, after: false} {
 		if got, err := IsEmpty(path); got != want || err != nil {
 			t.Errorf("IsEmpty: got %v, %v; want %v", got, err, want)
@@ -295,10 +300,11 @@ func TestAStoreWhoseOnlyMailIsInTheLogIsNotEmpty(t *testing.T) {
 // bbolt itself shows a commit during its last sync. A reader that waited for the writer would hang here.
 func TestNoReaderSeesAChangeBeforeItsLastSyncHasEnded(t *testing.T) {
 	disk, w := watchDisk(t), newWorkload(t, 2) // one change in three is a commit
+	disk.follow(w.Store)
 	for i, change := range append(w.everyChange(), w.add("very large", 30_000, "ann")) {
 		before, syncs := w.now(), 0
 		w.do(func() error {
-			return disk.during(change, func(isSync bool) unix.Errno {
+			return disk.during(w.settled(change), func(isSync bool) unix.Errno {
 				if !isSync {
 					return 0
 				}
@@ -318,11 +324,12 @@ func TestNoReaderSeesAChangeBeforeItsLastSyncHasEnded(t *testing.T) {
 func TestReadersDoNotWaitWhileTheFileOutgrowsItsMapping(t *testing.T) {
 	disk, o := watchDisk(t), smallOptions()
 	o.Caps.RecipientBytes, o.Caps.TotalBytes = 1<<30, 1<<30
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
+	s := disk.follow(mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o))
 	s.mustAdd(t, []byte("hello"), "ann")
 	must(t, s.betweenCommits(t.Context(), func() error { return s.writer.refit(64 << 20) }))
 	deposit := func() error {
 		s.mustAdd(t, make([]byte, 3<<20), "bob")
+		s.awaitWriter(t)
 		return nil
 	}
 	for s.writer.space.Size() < 80<<20 {

@@ -187,8 +187,17 @@ func (w *workload) do(changes ...func() error) {
 	w.t.Helper()
 	for _, change := range changes {
 		w.clock.Advance(2 * time.Millisecond)
-		must(w.t, change())
+		must(w.t, w.settled(change)())
 		w.history = append(w.history, servedBy(w.t, w.Store))
+	}
+}
+
+// settled returns a change that also waits for what the writer does after its answer.
+func (w *workload) settled(change func() error) func() error {
+	return func() error {
+		err := change()
+		w.awaitWriter(w.t)
+		return err
 	}
 }
 
@@ -284,7 +293,7 @@ func newShortLog(t *testing.T) *workload {
 }
 
 // crash returns what a kill would leave of the file.
-func (w *workload) crash() []byte { return bytesOf(w.t, w.path) }
+func (w *workload) crash() []byte { return w.Crash(w.t) }
 
 func bytesOf(t testing.TB, path string) []byte {
 	t.Helper()

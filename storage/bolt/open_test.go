@@ -30,7 +30,7 @@ func smallOptions() Options {
 		Caps:       storage.Caps{RecipientBytes: 64 << 20, TotalBytes: 64 << 20, RecipientMessages: 1 << 20, TotalMessages: 1 << 20, Challenges: 10},
 		MessageTTL: time.Hour, ChallengeTTL: time.Minute, Clock: clock.NewFake(time.Now()),
 		Hooks:   storage.HookCaps{Deliveries: 1 << 20, Bytes: 64 << 20, HookDeliveries: 1 << 20, HookBytes: 64 << 20},
-		HookTTL: time.Hour, Policies: storage.PolicyCaps{Bytes: 4 << 20, SourceBytes: 1 << 20}}
+		HookTTL: time.Hour, Policies: storage.PolicyCaps{Bytes: 4 << 20, SourceBytes: 1 << 20}, DiskTimeout: 10 * time.Minute}
 }
 
 func mustOpen(t testing.TB, path string, o Options) *Store {

@@ -16,6 +16,7 @@ func testProbeMakesOneCommitUnlessThereIsARecentOne(t *testing.T, o Options) {
 	s := mustOpen(t, newStoreFile(t, true), o)
 	wantCommits := func(when string, want int) {
 		t.Helper()
+		s.awaitWriter(t)
 		before := s.writer.committed
 		if err := s.Probe(t.Context()); err != nil || s.writer.committed-before != want {
 			t.Errorf("%s: Probe = %v with %d commits, want %d", when, err, s.writer.committed-before, want)

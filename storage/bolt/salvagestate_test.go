@@ -71,6 +71,7 @@ func liveHistory(t *testing.T, o Options, seed uint64) (all []moment) {
 			id := s.mustAdd(t, body, "ann")[0]
 			mail[id], waiting = body, append(waiting, id)
 		}
+		s.awaitWriter(t)
 		all = append(all, moment{pool.read(t, path, 1<<20+max(s.opts.redoBytes, 0)), maps.Clone(mail)})
 	}
 	return all

@@ -187,13 +187,11 @@ func (s *Store) start() error {
 	if err := s.mapFirstPages(); err != nil {
 		return errors.Join(err, space.Close())
 	}
-	if space.Watch != nil {
-		go s.writer.leadForCallers()
-	}
 	s.closeOnce = sync.OnceValue(s.close)
-	if err := s.betweenCommits(context.Background(), s.writer.checkpoint); err != nil {
+	if err := guard.Do(s.writer.checkpoint); err != nil {
 		s.opts.Log.Warn("the last changes before the crash stay in the redo log until the next commit", "cause", err)
 	}
+	s.writer.leader.Go(s.writer.lead)
 	if err := s.mendAfterLoss(context.Background()); err != nil {
 		s.opts.Log.Warn("what is left of the lost changes could not be mended", "cause", err)
 	}

@@ -29,7 +29,7 @@ const (
 	batchPages = 2048
 )
 
-// A leader with less than fewTasks tasks yields up to maxYields times before it commits them.
+// With less than fewTasks tasks, the leader yields up to maxYields times before it commits them.
 const (
 	fewTasks  = 8
 	maxYields = 4
@@ -65,25 +65,20 @@ func (t *task) answer(err error) {
 	t.outcome <- err
 }
 
-// writer does all writing to the file, one commit at a time. A caller that finds the writer idle becomes the leader, and
-// commits its task. If others have come meanwhile, a goroutine takes the lead and commits them in batches until
-// none waits, so that many callers share a sync. A waiting caller would be scheduled too late to keep
-// the disk busy. A caller gets the outcome of its task only after the sync.
-//
-// With Options.DiskTimeout, one goroutine leads for all callers, because a leader cannot leave a disk that hangs.
+// writer does all writing to the file, one commit at a time. One goroutine, the leader, commits the waiting tasks in
+// batches, so that many callers share a sync, and can leave a disk that hangs. A caller gets the outcome of its task only
+// after the sync.
 type writer struct {
 	store *Store
 	space *diskspace.Space
 	log   *slog.Logger
 
-	mu      sync.Mutex // guards idle, waiting, leading, closed and linger
-	idle    *sync.Cond // signalled when the last leader has finished
+	mu      sync.Mutex // guards waiting, closed and linger
 	waiting []*task
-	leading bool // there is a leader
 	closed  bool
 	linger  linger
-	arrived chan struct{} // wakes a leader that lingers
-	first   chan *task    // the first task of each lead goes to leadForCallers; closed with the writer
+	arrived chan struct{} // wakes the leader
+	leader  sync.WaitGroup
 
 	limitLogged bool // noSpaceError has logged the limit of the address space; used by the leader only
 
@@ -112,8 +107,7 @@ type writer struct {
 }
 
 func newWriter(s *Store, d *diskspace.Space) *writer {
-	w := &writer{store: s, space: d, log: s.opts.Log, arrived: make(chan struct{}, 1), first: make(chan *task, 1)}
-	w.idle = sync.NewCond(&w.mu)
+	w := &writer{store: s, space: d, log: s.opts.Log, arrived: make(chan struct{}, 1)}
 	w.running, w.stop = context.WithCancel(context.Background())
 	return w
 }
@@ -150,12 +144,9 @@ func (w *writer) do(ctx context.Context, t *task) error {
 // run is like do, and does not wait for a repair.
 func (w *writer) run(t *task) error {
 	t.outcome, t.failed = make(chan error, 1), nil
-	isFirst, err := w.submit(t)
+	err := w.submit(t)
 	if err != nil {
 		return err
-	}
-	if isFirst {
-		w.beginLead(t)
 	}
 	if t.alone != nil { // its caller would close files that it still uses
 		return <-t.outcome
@@ -174,35 +165,23 @@ func (w *writer) run(t *task) error {
 	return err
 }
 
-// submit adds t to the tasks that wait, or reports that it is the first of a new lead.
-func (w *writer) submit(t *task) (isFirst bool, err error) {
+// submit adds t to the tasks that wait.
+func (w *writer) submit(t *task) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.linger.taskArrived()
 	if w.closed {
-		return false, storage.ErrClosed
-	}
-	if !w.leading {
-		w.leading = true
-		return true, nil
+		return storage.ErrClosed
 	}
 	w.waiting = append(w.waiting, t)
+	w.wake()
+	return nil
+}
+
+func (w *writer) wake() {
 	select {
 	case w.arrived <- struct{}{}:
 	default:
-	}
-	return false, nil
-}
-
-// beginLead commits the first task of a lead, or hands it to leadForCallers.
-func (w *writer) beginLead(t *task) {
-	if w.space.Watch != nil {
-		w.first <- t
-		return
-	}
-	w.lead(t)
-	if next := w.next(); next != nil {
-		go w.leadAll(next)
 	}
 }
 
@@ -215,43 +194,32 @@ func (w *writer) withdraw(t *task) bool {
 	return len(w.waiting) < before
 }
 
-// leadForCallers leads until the writer is closed. A new goroutine for each lead would have to grow its stack again.
-func (w *writer) leadForCallers() {
-	for t := range w.first {
-		w.leadAll(t)
+// lead does the tasks until the writer is closed and none waits.
+func (w *writer) lead() {
+	for {
+		switch t, closed := w.next(); {
+		case t == nil && closed:
+			return
+		case t == nil:
+			<-w.arrived
+		case t.alone != nil:
+			t.answer(guard.Do(t.alone))
+		default:
+			w.commit(w.gather(t).tasks)
+			w.createRedo()
+			w.refitIfGrown()
+		}
 	}
 }
 
-// leadAll commits t and all that follow, until no task waits.
-func (w *writer) leadAll(t *task) {
-	for ; t != nil; t = w.next() {
-		w.lead(t)
-	}
-}
-
-// lead commits a batch that contains t.
-func (w *writer) lead(t *task) {
-	if t.alone != nil {
-		t.answer(guard.Do(t.alone))
-		return
-	}
-	w.commit(w.gather(t).tasks)
-	w.createRedo()
-	w.refitIfGrown()
-}
-
-// next takes the first task that waits. If there is none, it gives up the lead and returns nil.
-func (w *writer) next() *task {
+// next takes the first task that waits, if there is one.
+func (w *writer) next() (t *task, closed bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.waiting) == 0 {
-		w.leading = false
-		w.idle.Broadcast()
-		return nil
+	if len(w.waiting) > 0 {
+		t, w.waiting = w.waiting[0], w.waiting[1:]
 	}
-	next := w.waiting[0]
-	w.waiting = w.waiting[1:]
-	return next
+	return t, w.closed
 }
 
 // gather returns a batch of first and the waiting tasks. If these are few, it lets other goroutines run, which may bring
@@ -324,14 +292,12 @@ func (b *batch) full() bool {
 // close refuses new tasks and waits until the earlier ones are committed.
 func (w *writer) close() {
 	w.stop()
-	defer w.repairs.Wait()
 	w.mu.Lock()
-	defer w.mu.Unlock()
 	w.closed = true
-	for w.leading {
-		w.idle.Wait()
-	}
-	close(w.first)
+	w.mu.Unlock()
+	w.wake()
+	w.leader.Wait()
+	w.repairs.Wait()
 }
 
 func (w *writer) isClosed() bool {
