@@ -50,9 +50,10 @@ func useLargeStore(t *testing.T) {
 	s := mustOpen(t, path, o)
 	ids := fillLargeStore(t, s)
 	backup := saveCopy(t, func() (*os.File, error) { return s.Copy(t.Context(), func(int64) {}) })
-	done, err := s.Compact(t.Context())
-	must(t, errors.Join(err, s.Close()))
-	t.Logf("%d messages of 1 MiB: %+v", len(ids), done)
+	if _, err := s.Compact(t.Context()); !errors.Is(err, errUnmappable) {
+		t.Errorf("Compact = %v, want %v", err, errUnmappable)
+	}
+	must(t, s.Close())
 	must(t, os.Remove(saveCopy(t, func() (*os.File, error) { return CopyFile(t.Context(), path, func(int64) {}) })))
 	r, err := PrepareRestore(t.Context(), backup, path, o)
 	must(t, errors.Join(err, os.Remove(backup)))
@@ -67,7 +68,7 @@ func useLargeStore(t *testing.T) {
 	if _, err := s.isMostlyFree(t.Context()); err != nil || s.mustStream() { // as KeepCompact asks
 		t.Fatalf("a copy of %d MiB is streamed: %v", left, err)
 	}
-	done, err = s.Compact(t.Context())
+	done, err := s.Compact(t.Context())
 	must(t, err)
 	t.Logf("%d messages of 1 MiB: %+v", left, done)
 	if found, err := s.verifyWhole(t.Context()); err != nil || found.Held.Messages != left+1 {

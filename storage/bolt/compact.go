@@ -30,10 +30,8 @@ type Compacted struct {
 // which then takes the place of the old one. Deposits and removals wait only for the last step, which copies
 // little. A crash leaves one file or the other at the store's path, and the next Open removes what else is left.
 //
-// In a 32-bit process they wait for the whole copy if the store holds more than 200 MiB.
-//
-// The copy needs disk space. If the disk has too little, or the file cannot be replaced, Compact returns an
-// error, and the store keeps its file.
+// The copy needs disk space. If the disk has too little, if the file cannot be replaced, or if a 32-bit process cannot
+// map the copy, Compact returns an error, and the store keeps its file.
 func (s *Store) Compact(ctx context.Context) (Compacted, error) {
 	done, err := s.compact(ctx)
 	if err != nil && s.writer.isClosed() {
@@ -65,6 +63,9 @@ func (s *Store) compact(ctx context.Context) (done Compacted, err error) {
 	if err != nil {
 		return done, err
 	}
+	if s.mustStream() {
+		return done, errUnmappable
+	}
 	old, path, err := s.openReplaceable()
 	if err != nil {
 		return done, err
@@ -73,7 +74,6 @@ func (s *Store) compact(ctx context.Context) (done Compacted, err error) {
 	defer old.Close()
 	c := compaction{store: s, path: path, old: old, errors: guard.NewCommitAborter(path),
 		from: s.view, space: s.writer.space, spareBytes: depositSpareBytes, slow: true, progress: func(int64) {}}
-	c.streamed = s.mustStream()
 	done.Before = s.writer.space.Size()
 	if err := c.checkRoom(); err != nil {
 		return done, err
@@ -121,7 +121,10 @@ const (
 	maxPasses, maxRounds = 3, 100
 )
 
-var errBusy = errors.New("mail arrives too fast: compaction will be retried later")
+var (
+	errBusy       = errors.New("mail arrives too fast: compaction will be retried later")
+	errUnmappable = errors.New("a 32-bit program has no address space for a copy of so much mail")
+)
 
 // create creates the new file beside the old one, with the same owner and permissions.
 func (c *compaction) create() (err error) {
@@ -130,7 +133,7 @@ func (c *compaction) create() (err error) {
 		return err
 	}
 	c.name = f.Name()
-	if err = errors.Join(copyModeAndOwner(f, c.old), f.Close()); err == nil && !c.streamed {
+	if err = errors.Join(copyModeAndOwner(f, c.old), f.Close()); err == nil {
 		o := liveOptions()
 		o.OpenFile, o.Logger = openInto(&c.file, c.store.opts.openFile), c.errors
 		o.FreelistType = freeListFor(c.space.Size() - c.space.FreeBytes())
@@ -155,9 +158,6 @@ func (c *compaction) discard() (err error) {
 
 // run copies everything in steps, and then what has changed meanwhile.
 func (c *compaction) run(ctx context.Context) error {
-	if c.streamed {
-		return c.runStreamed(ctx)
-	}
 	c.to.AllocSize = stepBytes
 	if err := c.createTrees(); err != nil {
 		return err
@@ -257,7 +257,7 @@ func (c *compaction) finish(changed *changes.Set, limit int) error {
 	if compacted := c.store.opts.compacted; compacted != nil {
 		compacted(c.store.db, c.to)
 	}
-	err := c.replace(func() (*bbolt.DB, error) { return c.to, nil })
+	err := c.replace()
 	c.paused = time.Since(start)
 	return err
 }
@@ -311,9 +311,8 @@ func (c *compaction) copySmall(to *bbolt.Tx, from *layered.Tx) error {
 	return to.Bucket(headBucket).Delete(closedKey) // it is about the other file
 }
 
-// replace puts the new file in the place of the old one, on the disk and then in the store. It calls open for
-// the new file when the old one is closed.
-func (c *compaction) replace(open func() (*bbolt.DB, error)) error {
+// replace puts the new file in the place of the old one, on the disk and then in the store.
+func (c *compaction) replace() error {
 	if err := isFileAt(c.old, c.path); err != nil {
 		return err
 	}
@@ -323,12 +322,7 @@ func (c *compaction) replace(open func() (*bbolt.DB, error)) error {
 	c.replaced = true
 	c.errors.Enable()
 	errSync := durable.SyncNames(filepath.Dir(c.path))
-	err := c.store.replaceFile(open)
-	c.store.dbFile = c.file
-	if err != nil && c.to != nil {
-		err = errors.Join(err, c.to.Close())
-	}
-	if err = errors.Join(errSync, err); err != nil { // after a power cut, either file may be at the path
+	if err := errors.Join(errSync, c.store.replaceFile(c.to, c.file)); err != nil { // after a power cut, either file may be at the path
 		return c.store.writer.setBroken(err)
 	}
 	return nil
@@ -359,7 +353,7 @@ func (s *Store) keepCompact(ctx context.Context, ticks <-chan time.Time) {
 	for free := freeChecks; ctx.Err() == nil; {
 		s.forgetCopied(ctx) // until then, no compaction is possible
 		switch mostly, err := s.isMostlyFree(ctx); {
-		case err != nil || !mostly || s.mustStream(): // deposits would wait for a streamed copy
+		case err != nil || !mostly || s.mustStream():
 			free = 0
 		case free >= freeChecks:
 			free = 0

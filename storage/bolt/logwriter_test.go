@@ -81,6 +81,7 @@ func TestCopiesAndCompactionsOfARunningStoreHaveTheOverlayAndNoLog(t *testing.T)
 		w.opts.maxMappedCopy = maxMapped
 		f, err := w.Copy(t.Context(), noProgress)
 		w.servedFrom(t, "Copy", save(t, f, err)).want(t, "Copy", w.now())
+		w.opts.maxMappedCopy = 1 << 40
 		mustCompact(t, w.Store)
 		w.servedFrom(t, "Compact", writeStore(t, w.crash())).want(t, "Compact", w.now())
 		w.writer.redoEnded = time.Time{}

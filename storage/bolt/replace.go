@@ -30,33 +30,22 @@ func (s *Store) betweenCommits(ctx context.Context, fn func() error) error {
 	}})
 }
 
-// replaceFile closes the store's file, and opens the one that open returns: the same file once more, or
-// another with the same content. New readers wait meanwhile. replaceFile waits for those that are
-// reading.
+// replaceFile closes the store's file, and goes on with another that has the same content. f is the descriptor of db. New
+// readers wait meanwhile. replaceFile waits for those that are reading.
 //
-// It must be called between two commits (see betweenCommits). After an error the store has no open file,
-// until it is opened again as after a failed write.
-func (s *Store) replaceFile(open func() (*bbolt.DB, error)) error {
+// It must be called between two commits (see betweenCommits). After an error both files are closed, and the caller must
+// call setBroken.
+func (s *Store) replaceFile(db *bbolt.DB, f *os.File) error {
 	s.replacing.Lock()
 	defer s.replacing.Unlock()
 	err := s.closeLocked()
 	if err == nil {
-		err = s.openOther(open)
+		s.dbFile = f
+		err = s.useLocked(db)
 	}
 	if err != nil {
 		s.writer.committed = 0
-		return s.writer.setBroken(fmt.Errorf("replacing the store's file: %w", err))
-	}
-	return nil
-}
-
-func (s *Store) openOther(open func() (*bbolt.DB, error)) error {
-	db, err := open()
-	if err != nil {
-		return err
-	}
-	if err := s.useLocked(db); err != nil {
-		return errors.Join(err, db.Close())
+		return fmt.Errorf("replacing the store's file: %w", errors.Join(err, db.Close()))
 	}
 	return nil
 }

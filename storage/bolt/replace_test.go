@@ -9,12 +9,10 @@ import (
 	"sync"
 	"testing"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
 )
 
-// Readers and senders notice nothing while the file is closed and opened again.
+// Readers and senders notice nothing while the file is replaced.
 func TestFileIsReplacedWhileTheStoreIsUsed(t *testing.T) {
 	bothWays(t, testFileIsReplacedWhileTheStoreIsUsed)
 }
@@ -63,10 +61,7 @@ func testFileIsReplacedWhileTheStoreIsUsed(t *testing.T, o Options) {
 		return err
 	})
 	for range 20 {
-		err := s.betweenCommits(t.Context(), func() error {
-			return s.replaceFile(func() (*bbolt.DB, error) { return openCurrent(s.path, openInto(&s.dbFile, nil)) })
-		})
-		if err != nil {
+		if _, err := s.Compact(t.Context()); err != nil {
 			t.Error(err)
 		}
 	}

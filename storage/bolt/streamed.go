@@ -4,20 +4,14 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"math"
 	"math/bits"
 	"os"
 	"slices"
-	"time"
 
-	"go.etcd.io/bbolt"
-
-	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/stream"
-	"github.com/holdmail/holdmail/storage/filelock"
 )
 
 // bbolt maps a file in powers of two, and 2 GiB of address space have room for 1 GiB, for 256 MiB, and for the heap. A
@@ -99,60 +93,4 @@ func (f streamedFile) WriteAt(b []byte, at int64) (int, error) {
 	f.copier.count(n)
 	f.copier.progress(f.copier.copiedBytes)
 	return n, cmp.Or(err, f.file.Sync())
-}
-
-// runStreamed replaces the file by a streamed copy. The writer waits for all of it.
-func (c *compaction) runStreamed(ctx context.Context) error {
-	f, err := os.OpenFile(c.name, os.O_RDWR, 0)
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if c.to == nil { // otherwise bbolt closes it
-			f.Close()
-		}
-	}()
-	// bbolt can map the file only when the old one is closed. It must be locked before it gets the name.
-	if err := filelock.Try(f, filelock.Exclusive); err != nil {
-		return err
-	}
-	c.file = f
-	return c.store.betweenCommits(ctx, func() error {
-		defer func(start time.Time) { c.paused = time.Since(start) }(time.Now())
-		return c.replaceByStream(ctx, f)
-	})
-}
-
-func (c *compaction) replaceByStream(ctx context.Context, f *os.File) error {
-	err := c.store.viewNow(func(from *layered.Tx) error {
-		if isCopying(from) {
-			return errCopying
-		}
-		return c.stream(ctx, f, from)
-	})
-	if err == nil {
-		err = c.allocateStreamed()
-	}
-	if err != nil {
-		return err
-	}
-	return c.replace(func() (_ *bbolt.DB, err error) {
-		o := liveOptions()
-		o.OpenFile = func(string, int, os.FileMode) (*os.File, error) { return f, nil }
-		c.to, err = openLocked(c.path, o)
-		return c.to, err
-	})
-}
-
-// allocateStreamed gives the new file, all of which is in use, the free space that removals need.
-func (c *compaction) allocateStreamed() (err error) {
-	space, err := diskspace.New(c.name, c.space.Floor+depositSpareBytes)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, space.Close()) }()
-	if err := space.Grow(space.Size()); err != nil {
-		return err
-	}
-	return space.File().Sync()
 }

@@ -69,28 +69,14 @@ func TestAStreamedCopyLeavesTheDiskFloorFree(t *testing.T) {
 	}
 }
 
-func TestAStreamedCompactionKeepsEverythingAndTheLock(t *testing.T) {
+func TestAStoreWhoseCopyCannotBeMappedIsNotCompacted(t *testing.T) {
 	path := writeStore(t, newLargeAndSmall(t))
 	s := mustOpen(t, path, streaming())
-	s.mustRemove(t, "dan", s.mustAdd(t, make([]byte, 20<<20), "dan"))
-	want := content(t, copyOf(t, s))
-	done, err := s.Compact(t.Context())
-	if err != nil || done.After > done.Before/2 {
-		t.Fatalf("Compact = %+v, %v; want less than half of the size", done, err)
+	if _, err := s.Compact(t.Context()); !errors.Is(err, errUnmappable) {
+		t.Errorf("Compact = %v, want %v", err, errUnmappable)
 	}
-	if got := contentOf(t, s.db); !slices.Equal(got, want) {
-		t.Errorf("the new file has\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
-	}
-	if _, err := openClosed(path); !errors.Is(err, ErrInUse) {
-		t.Errorf("opening the new file: %v, want %v", err, ErrInUse)
-	}
-	s.mustRemove(t, "ann", listIDs(t, s, "ann"))
+	wantOnly(t, path)
 	s.mustAdd(t, []byte("new"), "ann")
-	must(t, s.Close())
-	s = mustOpen(t, path, streaming())
-	wantMail(t, s, "ann", []byte("new"))
-	_, err = s.verifyWhole(t.Context())
-	must(t, err)
 }
 
 func TestAStreamedCopySurvivesTheLossOfItsRoot(t *testing.T) {

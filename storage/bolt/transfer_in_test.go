@@ -137,14 +137,6 @@ func TestATransferGoesOnAfterADamagedEntry(t *testing.T) {
 	}
 }
 
-func TestAStreamedCompactionWaitsForTheEndOfATransfer(t *testing.T) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), streaming())
-	must(t, s.Transfer().Copy(t.Context(), otherStore(), []storage.ReadEnvelope{envelopeAt(1, 4)}))
-	if _, err := s.Compact(t.Context()); !errors.Is(err, errCopying) {
-		t.Errorf("Compact = %v, want %v", err, errCopying)
-	}
-}
-
 func TestTheListOfCopiedMailStaysIfACopyComesBeforeItsRemoval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, s := t.Context(), mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
