@@ -191,6 +191,9 @@ func (w *writer) tryCommit(tasks []*task, results []error) (failed int, err erro
 		return failed, err
 	}
 	defer w.rollback(tx)
+	if w.changes != nil {
+		tx.WillChange = w.changes.Add
+	}
 	if !w.mayLog(tasks) {
 		if err := w.store.toFile(tx); err != nil {
 			return failed, err

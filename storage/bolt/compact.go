@@ -164,7 +164,7 @@ func (c *compaction) run(ctx context.Context) error {
 	}
 	defer c.trackChanges(context.WithoutCancel(ctx), nil) // fails if the store is closed, and records nothing then
 	for range maxPasses {
-		if err := c.trackChanges(ctx, changes.New()); err != nil {
+		if err := c.trackChanges(ctx, c.noChanges()); err != nil {
 			return err
 		}
 		if err := c.pass(ctx); err != nil {
@@ -175,6 +175,15 @@ func (c *compaction) run(ctx context.Context) error {
 		}
 	}
 	return errBusy
+}
+
+// noChanges returns an empty set for the buckets that are copied.
+func (c *compaction) noChanges() *changes.Set {
+	var names []string
+	for _, p := range c.trees {
+		names = append(names, string(p.last()))
+	}
+	return changes.New(names...)
 }
 
 // trackChanges makes the writer record in keys what it changes from now on, or stop recording if keys is nil.
@@ -194,7 +203,7 @@ func (c *compaction) catchUp(ctx context.Context) error {
 		}
 		var changed *changes.Set
 		err := c.store.betweenCommits(ctx, func() error {
-			changed, c.store.writer.changes = c.store.writer.changes, changes.New()
+			changed, c.store.writer.changes = c.store.writer.changes, c.noChanges()
 			// Only a busy store needs a long last step, and there a commit takes long, too.
 			return c.finish(changed, min(lastKeys, lastKeys/16*(round+1)))
 		})
@@ -262,7 +271,7 @@ func (c *compaction) finish(changed *changes.Set, limit int) error {
 	return err
 }
 
-// copyLast copies keys, and the small buckets that are not tracked, in one commit.
+// copyLast copies keys and the sequence numbers in one commit.
 func (c *compaction) copyLast(keys []changes.Key) error {
 	to, err := c.to.Begin(true)
 	if err != nil {
@@ -281,7 +290,7 @@ func (c *compaction) copyLast(keys []changes.Key) error {
 		if len(left) > 0 {
 			return errBusy
 		}
-		return c.copySmall(to, from)
+		return errors.Join(c.copySequences(to, from), to.Bucket(headBucket).Delete(closedKey)) // that key is about the other file
 	})
 	if err != nil {
 		return err
@@ -289,26 +298,14 @@ func (c *compaction) copyLast(keys []changes.Key) error {
 	return c.commit(to)
 }
 
-// copySmall copies the untracked buckets, and the sequence number of each bucket.
-func (c *compaction) copySmall(to *bbolt.Tx, from *layered.Tx) error {
+// copySequences copies the sequence number of each bucket.
+func (c *compaction) copySequences(to *bbolt.Tx, from *layered.Tx) error {
 	for _, p := range c.trees {
 		if err := p.inCopy(to).SetSequence(p.find(from).Sequence()); err != nil {
 			return err
 		}
 	}
-	for _, k := range kinds() {
-		if !k.untracked {
-			continue
-		}
-		more, err := c.copyTree(k.path.inCopy(to), k.path.find(from))
-		if err != nil {
-			return err
-		}
-		if more != nil {
-			return errBusy
-		}
-	}
-	return to.Bucket(headBucket).Delete(closedKey) // it is about the other file
+	return nil
 }
 
 // replace puts the new file in the place of the old one, on the disk and then in the store.

@@ -284,7 +284,7 @@ func (t *txn) writeExpiredCopies() error {
 
 // putExpiredCopies gives the rows random keys, because a compaction or a restore sets back the number of the transaction.
 func (t *txn) putExpiredCopies(all []storage.ExpiredCopy) error {
-	rows := t.tracked(rowsOf(t.tx))
+	rows := rowsOf(t.tx)
 	for some := range slices.Chunk(all, expiredPerRow) {
 		var value []byte
 		for _, c := range some {

@@ -45,7 +45,6 @@ func (l *recordLog) putNote(key []byte, r record, note []byte) error {
 
 func (l *recordLog) writeNote(key []byte, r record, note []byte) error {
 	notes := notesOf(l.records.Tx())
-	notes.WillChange = l.records.WillChange
 	if note == nil {
 		return notes.Delete(key)
 	}

@@ -185,9 +185,9 @@ func (l *policyLedger) write(t *txn, key, value []byte) error {
 		l.totals.add(after, 1)
 	}
 	if value == nil {
-		return t.policies().Delete(key)
+		return policiesOf(t.tx).Delete(key)
 	}
-	return t.policies().Put(key, value)
+	return policiesOf(t.tx).Put(key, value)
 }
 
 // policyTotals returns the totals as of the last commit, and counts them if necessary. With

@@ -137,7 +137,7 @@ func isLocal(c storage.RowChange) bool {
 
 // change checks everything before it writes, because the writer commits what a refused task has written.
 func (r *Rows) change(t *txn, c storage.RowChange) error {
-	rows := t.tracked(rowsOf(t.tx))
+	rows := rowsOf(t.tx)
 	for _, want := range c.Expect {
 		if got, err := r.value(rows, want.Key); err != nil || !bytes.Equal(got, want.Value) {
 			return cmp.Or(err, storage.ErrChanged)

@@ -103,11 +103,11 @@ var (
 // a new bucket needs only its row here.
 func kinds() []kind {
 	return []kind{
-		{path: bucketPath{headBucket}, since: 1, name: "values about the store", role: aboutStore, checkAll: (*checker).head, untracked: true},
+		{path: bucketPath{headBucket}, since: 1, name: "values about the store", role: aboutStore, checkAll: (*checker).head},
 		{path: bucketPath{logBucket}, since: 1, name: MessagesName, role: inLog, checkAll: (*checker).mail},
 		{path: bucketPath{mailIndexBucket}, since: 1, name: "mailboxes", role: inLog, checkAll: (*checker).index},
 		{path: bucketPath{hookLogBucket}, since: 2, name: DeliveriesName, role: inLog, checkAll: (*checker).deliveries},
-		{path: bucketPath{registrationBucket}, since: 2, name: "registered webhooks", check: checkRegistration, untracked: true},
+		{path: bucketPath{registrationBucket}, since: 2, name: "registered webhooks", check: checkRegistration},
 		{path: bucketPath{ownerBucket}, since: 3, name: "owners who remove mail", check: checkOwner},
 		{path: bucketPath{optionalBucket, noteBucket}, since: 4, name: "notes on mail to send on", role: inLog, check: checkNote},
 		{path: bucketPath{optionalBucket, policyBucket}, since: 4, name: "delivery policies", check: checkPolicy},
@@ -167,9 +167,6 @@ type kind struct {
 	check func(key, value []byte) error
 	// checkAll takes the place of check where entries refer to each other.
 	checkAll func(*checker, kind) error
-
-	// untracked means that a compaction does not learn of changes to the bucket, so it copies all of it in its last step.
-	untracked bool
 }
 
 // role says how the records of a kind are kept.

@@ -10,7 +10,6 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/bolt/internal/changes"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/internal/age"
@@ -24,22 +23,17 @@ const appendFill = 0.95
 type txn struct {
 	tx          *layered.Tx
 	mail, hooks recordLog
-	now         time.Time    // the best known wall-clock time
-	expired     bool         // expireOnce was called
-	headWhole   bool         // the head matched its checksum when t began
-	changes     *changes.Set // nil if no compaction is running
-	forced      bool         // commitAnyway was called
-	keepCounted func()       // is called if the store is as t has left it
+	now         time.Time // the best known wall-clock time
+	expired     bool      // expireOnce was called
+	headWhole   bool      // the head matched its checksum when t began
+	forced      bool      // commitAnyway was called
+	keepCounted func()    // is called if the store is as t has left it
 }
 
 // newTxn begins the work of a transaction.
 func newTxn(tx *layered.Tx, s *Store) (*txn, error) {
 	age, now := s.age.Now()
-	t := &txn{tx: tx, mail: s.mailLog(tx, age), hooks: s.hookLog(tx, age), now: now, changes: s.writer.changes, headWhole: checkHead(tx) == nil}
-	for _, l := range []*recordLog{&t.mail, &t.hooks} {
-		l.records = t.tracked(l.records)
-		l.owners = t.tracked(l.owners)
-	}
+	t := &txn{tx: tx, mail: s.mailLog(tx, age), hooks: s.hookLog(tx, age), now: now, headWhole: checkHead(tx) == nil}
 	t.loadShares(s, age)
 	return t, errors.Join(t.mail.loadState(tx), t.hooks.loadState(tx))
 }
@@ -58,7 +52,7 @@ func (t *txn) loadShares(s *Store, age time.Duration) {
 	}
 	ledger := &shareLedger{
 		shareTotals: *s.shares.Load(), counted: counted.mailboxes, limits: s.opts.Shares,
-		known: knownOwners{t.tracked(treeOf(t.tx, ownerBucket)), age, &counted.owners},
+		known: knownOwners{treeOf(t.tx, ownerBucket), age, &counted.owners},
 	}
 	s.counted = nil // keepCounted puts it back
 	t.keepCounted = func() { s.counted = counted }
@@ -68,17 +62,6 @@ func (t *txn) loadShares(s *Store, age time.Duration) {
 	})
 	t.mail.shares = ledger
 }
-
-// tracked returns b as a tree that reports its changes to a running compaction.
-func (t *txn) tracked(b tree) tree {
-	if t.changes != nil {
-		b.WillChange = t.changes.Add
-	}
-	return b
-}
-
-// policies returns the bucket of policies.
-func (t *txn) policies() tree { return t.tracked(policiesOf(t.tx)) }
 
 // commitAnyway is a task that makes bbolt commit, even if nothing has changed.
 func (s *Store) commitAnyway(t *txn) error {
@@ -191,8 +174,7 @@ func (s *Store) viewNow(fn func(*layered.Tx) error) error {
 	})
 }
 
-// tree is a bucket whose pages are checked before bbolt uses them. All writing to the buckets that a compaction copies in
-// steps must go through a tree that txn.tracked has returned.
+// tree is a bucket whose pages are checked before bbolt uses them.
 type tree = layered.Tree
 
 // treeOf returns a bucket at the top of the file.

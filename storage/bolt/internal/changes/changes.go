@@ -13,8 +13,9 @@ import (
 // Set is the keys that commits have changed since a moment. A compaction copies them again.
 // Only the leader of the writer adds keys.
 type Set struct {
-	keys map[Key]struct{}
-	lost bool // there were more keys than maxChanges
+	trees []string
+	keys  map[Key]struct{}
+	lost  bool
 }
 
 // Key is a key in the bucket with a name.
@@ -23,16 +24,17 @@ type Key struct{ Tree, Key string }
 // maxChanges limits the memory of a Set to about 5 MB.
 const maxChanges = 1 << 15
 
-// New returns an empty set.
-func New() *Set { return &Set{keys: map[Key]struct{}{}} }
+// New returns an empty set for the buckets with these names.
+func New(trees ...string) *Set { return &Set{trees: trees, keys: map[Key]struct{}{}} }
 
-// Add records a key.
+// Add records a key of any bucket, if it matters to the buckets of the set.
 func (c *Set) Add(tree, key []byte) {
+	isInTree := slices.Contains(c.trees, string(tree))
 	switch {
 	case c.lost:
-	case len(c.keys) < maxChanges:
+	case isInTree && len(c.keys) < maxChanges:
 		c.keys[Key{string(tree), string(key)}] = struct{}{}
-	default:
+	case isInTree || slices.Contains(c.trees, string(key)):
 		c.keys, c.lost = nil, true
 	}
 }
@@ -47,5 +49,5 @@ func (c *Set) Sorted() []Key {
 // Len returns the number of keys.
 func (c *Set) Len() int { return len(c.keys) }
 
-// Lost reports whether there were too many keys to remember. The set is then empty.
+// Lost reports whether there were too many keys to remember, or a whole bucket was replaced. The set is then empty.
 func (c *Set) Lost() bool { return c.lost }

@@ -112,8 +112,8 @@ func (t Tree) remove(key []byte) {
 
 func (t Tree) willChange(key []byte) {
 	t.tx.wrote = true
-	if t.WillChange != nil {
-		t.WillChange(t.Name(), key)
+	if t.tx.WillChange != nil {
+		t.tx.WillChange(t.Name(), key)
 	}
 }
 

@@ -13,9 +13,6 @@ type Tree struct {
 	tx   *Tx           // nil if the bucket does not exist
 	file boltfile.Tree // does not exist if only the overlay has the bucket
 	path overlay.Path  // set only if tx has an overlay
-
-	// WillChange, unless it is nil, is called before a key is put or deleted.
-	WillChange func(name, key []byte)
 }
 
 // Exists reports whether there is such a bucket. If not, the other methods panic.
@@ -69,7 +66,7 @@ func (t Tree) Get(key []byte) []byte {
 	return t.file.Get(key)
 }
 
-// Bucket returns a bucket in t, without CanHave and WillChange. It may not exist.
+// Bucket returns a bucket in t, without CanHave. It may not exist.
 func (t Tree) Bucket(key []byte) Tree {
 	return t.inner(key, func() boltfile.Tree { return t.file.Bucket(key) })
 }

@@ -44,6 +44,9 @@ func (o *Overlay) Records() int {
 
 // Tx is a transaction. It only reads, or collects changes in a new overlay, or writes to the file.
 type Tx struct {
+	// WillChange, unless it is nil, is called before a key of any bucket is put or deleted. The top has no name.
+	WillChange func(bucket, key []byte)
+
 	bolt  *bbolt.Tx
 	over  Overlay        // its top is nil if the transaction reads only the file
 	batch *overlay.Batch // nil unless it collects
