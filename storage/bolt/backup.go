@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/changes"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
@@ -33,7 +34,7 @@ func (s *Store) Copy(ctx context.Context, progress func(copied int64)) (*os.File
 		return nil, fmt.Errorf("copying the store: %w", err)
 	}
 	defer end()
-	if err := s.view(checkNothingLost); err != nil { // no restore would accept the copy
+	if err := s.view(format.CheckNothingLost); err != nil { // no restore would accept the copy
 		return nil, fmt.Errorf("copying the store: %w", judge(ctx, s.path, boltfile.Store, err))
 	}
 	c := copier{from: s.view, space: s.writer.space, progress: progress, streamed: s.mustStream(), clock: func() []byte {
@@ -86,7 +87,7 @@ func copyFile(ctx context.Context, path string, progress func(copied int64)) (*o
 		return nil, err
 	}
 	view := func(fn func(*layered.Tx) error) error { return layered.View(db, changes, fn) }
-	if err := view(checkUsable); err != nil { // no restore would accept the copy
+	if err := view(format.CheckUsable); err != nil { // no restore would accept the copy
 		return nil, err
 	}
 	c := copier{from: view, space: space, progress: progress, streamed: space.Size() > maxMappedCopy()}
@@ -106,7 +107,7 @@ type copier struct {
 	progress    func(copiedBytes int64)
 	copiedBytes int64
 
-	trees []bucketPath // all that is copied
+	trees []format.Path // all that is copied
 
 	// The next step begins with this key of this tree.
 	tree int
@@ -180,9 +181,9 @@ func (c *copier) fill(ctx context.Context, f *os.File) (err error) {
 
 // finishHead gives the copy the head that headOfCopy returns for its present one.
 func (c *copier) finishHead(tx *layered.Tx) error {
-	head := tx.Bucket(headBucket)
+	head := tx.Bucket(format.HeadBucket)
 	values, err := c.headOfCopy(head)
-	err = errors.Join(err, head.Delete(closedKey), head.Delete(redoKey))
+	err = errors.Join(err, head.Delete(format.ClosedKey), head.Delete(format.RedoKey))
 	for key, value := range values {
 		err = cmp.Or(err, head.Put([]byte(key), value))
 	}
@@ -196,27 +197,27 @@ func (c *copier) headOfCopy(head tree) (map[string][]byte, error) {
 		values[string(key)] = bytes.Clone(value)
 		return nil
 	})
-	delete(values, string(closedKey))
-	changed := withoutRedo(values)
+	delete(values, string(format.ClosedKey))
+	changed := format.WithoutRedo(values)
 	if c.clock != nil {
-		values[string(clockKey)], changed = c.clock(), true
+		values[string(format.ClockKey)], changed = c.clock(), true
 	}
-	if changed && checkHead(head.Tx()) == nil {
-		values[string(headSumKey)] = sumOfHead(values)
+	if changed && format.CheckHead(head.Tx()) == nil {
+		values[string(format.HeadSumKey)] = format.SumOfHead(values)
 	}
 	return values, err
 }
 
 func (c *copier) createTrees() error {
 	return c.from(func(from *layered.Tx) error {
-		version, err := checkSchema(from)
+		version, err := format.CheckSchema(from)
 		if err != nil {
 			return err
 		}
-		c.trees = trees(version)
+		c.trees = format.Trees(version)
 		return layered.Update(c.to, func(to *layered.Tx) error {
 			for _, p := range c.trees {
-				if err := p.create(to); err != nil {
+				if err := p.Create(to); err != nil {
 					return err
 				}
 			}
@@ -303,7 +304,7 @@ func (c *copier) commit(to *bbolt.Tx) error {
 func (c *copier) copyTrees(to *bbolt.Tx, from *layered.Tx) (more bool, err error) {
 	for ; c.tree < len(c.trees); c.tree++ {
 		p := c.trees[c.tree]
-		if c.key, err = c.copyTree(p.inCopy(to), p.find(from)); c.key != nil || err != nil {
+		if c.key, err = c.copyTree(inCopy(to, p), p.Find(from)); c.key != nil || err != nil {
 			return true, err
 		}
 	}
@@ -319,7 +320,7 @@ func (c *copier) copyTree(to *bbolt.Bucket, from tree) (next []byte, err error) 
 			return nil, err
 		}
 	}
-	to.FillPercent = appendFill
+	to.FillPercent = format.AppendFill
 	source, target := from.Cursor(), to.Cursor()
 	key, value := source.Seek(c.key)
 	old, was := target.Seek(c.key)
@@ -391,8 +392,8 @@ func (c *copier) copyKeys(to *bbolt.Tx, from *layered.Tx, keys []changes.Key) (r
 			return keys[i:], nil
 		}
 		c.stepLeftBytes -= keyCostBytes
-		p := c.trees[slices.IndexFunc(c.trees, func(p bucketPath) bool { return string(p.last()) == k.Tree })]
-		if err := c.copyKey(p.inCopy(to), p.find(from), []byte(k.Key)); err != nil {
+		p := c.trees[slices.IndexFunc(c.trees, func(p format.Path) bool { return string(p.Last()) == k.Tree })]
+		if err := c.copyKey(inCopy(to, p), p.Find(from), []byte(k.Key)); err != nil {
 			return nil, err
 		}
 	}
@@ -415,8 +416,8 @@ func (c *copier) copyKey(to *bbolt.Bucket, from tree, key []byte) error {
 	return nil
 }
 
-// inCopy is find for the file that a copier writes, which has no redo log.
-func (p bucketPath) inCopy(tx *bbolt.Tx) *bbolt.Bucket {
+// inCopy finds a bucket in the file that a copier writes, which has no redo log.
+func inCopy(tx *bbolt.Tx, p format.Path) *bbolt.Bucket {
 	b := tx.Bucket(p[0])
 	for _, name := range p[1:] {
 		b = b.Bucket(name)

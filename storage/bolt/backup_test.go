@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/internal/sparsetest"
@@ -221,13 +222,13 @@ func TestMailThatIsRemovedDuringACopyIsNotInIt(t *testing.T) {
 
 func TestAStoreWithADamagedSecretIsNotCopiedButCanBeReplaced(t *testing.T) {
 	raw := fileOf(t, func(s *Store) { s.mustAdd(t, []byte("mail"), "ann") })
-	damaged, _ := flip(t, raw, kindOf(headBucket), secretKey, 0)
+	damaged, _ := flip(t, raw, format.KindOf(format.HeadBucket), format.SecretKey, 0)
 	path := writeStore(t, damaged)
-	if _, err := CopyFile(t.Context(), path, noProgress); !errors.Is(err, errDamaged) {
-		t.Errorf("CopyFile = %v, want %v", err, errDamaged)
+	if _, err := CopyFile(t.Context(), path, noProgress); !errors.Is(err, storage.ErrDamaged) {
+		t.Errorf("CopyFile = %v, want %v", err, storage.ErrDamaged)
 	}
-	if r := mustPrepare(t, writeStore(t, raw), path); r.Known || !errors.Is(r.Unusable, errDamaged) {
-		t.Errorf("Known = %v and Unusable = %v, want false and %v", r.Known, r.Unusable, errDamaged)
+	if r := mustPrepare(t, writeStore(t, raw), path); r.Known || !errors.Is(r.Unusable, storage.ErrDamaged) {
+		t.Errorf("Known = %v and Unusable = %v, want false and %v", r.Known, r.Unusable, storage.ErrDamaged)
 	}
 }
 
@@ -239,7 +240,7 @@ func TestAStepThatEndsAtARemovedKeyContinuesThere(t *testing.T) {
 		must(t, err)
 		must(t, to.Put([]byte("removed"), []byte{1}))
 		return s.view(func(from *layered.Tx) error {
-			next, err := new(copier).copyTree(to, rowsOf(from))
+			next, err := new(copier).copyTree(to, format.RowsOf(from))
 			if string(next) != "removed" {
 				t.Errorf("the next step begins at %q, want the removed key", next)
 			}

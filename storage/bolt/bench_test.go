@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/clock"
 )
 
@@ -115,7 +116,7 @@ func BenchmarkOneSender(b *testing.B) {
 		err := plain.Update(func(tx *bbolt.Tx) error {
 			bucket := tx.Bucket([]byte("plain"))
 			n, _ := bucket.NextSequence()
-			return bucket.Put(sequenceKey(n), body)
+			return bucket.Put(format.SequenceKey(n), body)
 		})
 		theirs += time.Since(start)
 		if err != nil {
@@ -337,7 +338,7 @@ func BenchmarkRegister(b *testing.B) {
 	written := wchar(b)
 	for i := 0; b.Loop(); i++ {
 		for j := range all {
-			all[j] = storage.Hook(ownerOf(fmt.Sprint("hook ", i+j)))
+			all[j] = storage.Hook(format.OwnerOf(fmt.Sprint("hook ", i+j)))
 		}
 		if err := s.Hooks().Register(b.Context(), all); err != nil {
 			b.Fatal(err)

@@ -11,12 +11,13 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/internal/ids"
 )
 
 func TestAChangedBodyIsNeitherDeliveredNorSalvaged(t *testing.T) {
 	const sent, changed = "pay 100 euros", "pay 900 euros"
-	for _, size := range []int{100, inlineBytes + 1, 2*pieceBytes + 100} {
+	for _, size := range []int{100, format.InlineBytes + 1, 2*format.PieceBytes + 100} {
 		t.Run(fmt.Sprint(size, " bytes"), func(t *testing.T) {
 			var delivery string
 			raw := fileOf(t, func(s *Store) {
@@ -49,9 +50,9 @@ func TestAChangedBodyIsNeitherDeliveredNorSalvaged(t *testing.T) {
 
 // flip returns the file with one changed bit in the value of a key, or in the first value of a kind if key is nil. The
 // file stays closed in order. ok is false behind the end of the value.
-func flip(t *testing.T, raw []byte, k kind, key []byte, at int) (_ []byte, ok bool) {
+func flip(t *testing.T, raw []byte, k format.Kind, key []byte, at int) (_ []byte, ok bool) {
 	raw = changeStore(t, raw, func(tx *bbolt.Tx) error {
-		in, first, value := firstValue(k.path.inCopy(tx))
+		in, first, value := firstValue(inCopy(tx, k.Path))
 		if key != nil {
 			first, value = key, in.Get(key)
 		}
@@ -60,7 +61,7 @@ func flip(t *testing.T, raw []byte, k kind, key []byte, at int) (_ []byte, ok bo
 		}
 		value = bytes.Clone(value)
 		value[at] ^= 1 << (at % 8)
-		return errors.Join(in.Put(first, value), tx.Bucket(headBucket).Put(closedKey, sequenceKey(uint64(tx.ID()))))
+		return errors.Join(in.Put(first, value), tx.Bucket(format.HeadBucket).Put(format.ClosedKey, format.SequenceKey(uint64(tx.ID()))))
 	})
 	return raw, ok
 }
@@ -69,7 +70,7 @@ func flip(t *testing.T, raw []byte, k kind, key []byte, at int) (_ []byte, ok bo
 func noticed(t *testing.T, raw []byte) bool {
 	t.Helper()
 	s, err := openCopy(raw)
-	if errors.Is(err, errDamaged) || errors.Is(err, errNewer) {
+	if errors.Is(err, storage.ErrDamaged) || errors.Is(err, format.ErrNewer) {
 		return true
 	}
 	must(t, err)
@@ -84,22 +85,22 @@ func TestOneChangedBitIsFoundInEveryKind(t *testing.T) {
 	if noticed(t, raw) {
 		t.Fatal("the whole file has damage")
 	}
-	for _, k := range kinds() {
+	for _, k := range format.Kinds() {
 		keys := [][]byte{nil}
-		if k.role == aboutStore {
-			keys = [][]byte{schemaKey, secretKey, clockKey, totalsKey, hookTotalsKey, computersKey, policiesSinceKey, headSumKey}
+		if k.Role == format.AboutStore {
+			keys = [][]byte{format.SchemaKey, format.SecretKey, format.ClockKey, format.TotalsKey, format.HookTotalsKey, format.ComputersKey, format.PoliciesSinceKey, format.HeadSumKey}
 		}
 		for _, key := range keys {
 			for at := 0; ; at += 1 + at/sized(1, 8) { // most often in the first bytes, which say what follows
 				damaged, ok := flip(t, raw, k, key, at)
 				if !ok && at == 0 {
-					t.Errorf("the %s have no value %s", k.name, key)
+					t.Errorf("the %s have no value %s", k.Name, key)
 				}
-				if !ok || bytes.Equal(k.path.last(), noteBucket) && at > 32 { // the rest is the room to grow
+				if !ok || bytes.Equal(k.Path.Last(), format.NoteBucket) && at > 32 { // the rest is the room to grow
 					break
 				}
 				if !noticed(t, damaged) {
-					t.Errorf("nobody notices a changed bit in byte %d of the %s %s", at, k.name, key)
+					t.Errorf("nobody notices a changed bit in byte %d of the %s %s", at, k.Name, key)
 				}
 			}
 		}
@@ -110,8 +111,8 @@ func TestADamagedPolicyCanBeReplacedAndRemoved(t *testing.T) {
 	raw := newEveryKind(t, 1)
 	owner, other := storage.PolicyScope{Recipient: "owner0"}, storage.PolicyScope{Recipient: "other"}
 	for _, document := range []string{"", "new", "longer than the damaged one"} {
-		for _, at := range []int{7, 8, policyHeadBytes} { // the revision, the mark of the checksum, and the document
-			damaged, _ := flip(t, raw, kindOf(policyBucket), nil, at)
+		for _, at := range []int{7, 8, format.PolicyHeadBytes} { // the revision, the mark of the checksum, and the document
+			damaged, _ := flip(t, raw, format.KindOf(format.PolicyBucket), nil, at)
 			s := mustOpenCopy(t, damaged)
 			defer s.Close()
 			must(t, s.setPolicy(t, other.Recipient, 1, "whole"))
@@ -131,7 +132,7 @@ func TestADamagedPolicyCanBeReplacedAndRemoved(t *testing.T) {
 }
 
 func TestADamagedPolicyIsNotMigrated(t *testing.T) {
-	damaged, _ := flip(t, newEveryKind(t, 1), kindOf(policyBucket), nil, policyHeadBytes)
+	damaged, _ := flip(t, newEveryKind(t, 1), format.KindOf(format.PolicyBucket), nil, format.PolicyHeadBytes)
 	s := mustOpenCopy(t, damaged)
 	defer s.Close()
 	var last error
@@ -144,7 +145,7 @@ func TestADamagedPolicyIsNotMigrated(t *testing.T) {
 
 // The body has a checksum of its own, and is worth more than the time of its arrival.
 func TestMailWithADamagedTimeIsDeliveredAndSalvaged(t *testing.T) {
-	raw, _ := flip(t, newEveryKind(t, 1), kindOf(logBucket), nil, 16)
+	raw, _ := flip(t, newEveryKind(t, 1), format.KindOf(format.LogBucket), nil, 16)
 	wantMail(t, mustOpen(t, writeStore(t, raw), everyKindOptions()), "owner0", []byte("mail"))
 	if counts, lost := salvageFile(t, raw); counts[0].Records != 2 || len(lost) != 1 {
 		t.Errorf("Salvage has copied %v and lost %q; want both messages, and one line", counts[0], lost)
@@ -152,7 +153,7 @@ func TestMailWithADamagedTimeIsDeliveredAndSalvaged(t *testing.T) {
 }
 
 func TestADamagedHookCanBeRegisteredAgain(t *testing.T) {
-	raw, _ := flip(t, newEveryKind(t, 2), kindOf(registrationBucket), nil, 0)
+	raw, _ := flip(t, newEveryKind(t, 2), format.KindOf(format.RegistrationBucket), nil, 0)
 	s := mustOpenCopy(t, raw)
 	defer s.Close()
 	home := s.Hooks().Of(storage.Computer{1})
@@ -168,7 +169,7 @@ func TestADamagedHookCanBeRegisteredAgain(t *testing.T) {
 
 // With a clock that is far ahead, the next deposit would remove all mail as expired.
 func TestADamagedClockExpiresNoMail(t *testing.T) {
-	raw, _ := flip(t, newEveryKind(t, 1), kindOf(headBucket), clockKey, 3)
+	raw, _ := flip(t, newEveryKind(t, 1), format.KindOf(format.HeadBucket), format.ClockKey, 3)
 	path := writeStore(t, raw)
 	if _, err := Open(path, everyKindOptions()); !errors.Is(err, storage.ErrDamaged) {
 		t.Fatalf("Open = %v, want %v", err, storage.ErrDamaged)
@@ -186,7 +187,9 @@ func testACommitDoesNotHideADamagedHead(t *testing.T, o Options) {
 	o.Clock = everyKindOptions().Clock
 	s := mustOpen(t, writeStore(t, newEveryKind(t, 1)), o)
 	s.beginOverlay(t)
-	s.changePages(t, func(tx *bbolt.Tx) error { return tx.Bucket(headBucket).Put(secretKey, make([]byte, ids.SecretBytes)) })
+	s.changePages(t, func(tx *bbolt.Tx) error {
+		return tx.Bucket(format.HeadBucket).Put(format.SecretKey, make([]byte, ids.SecretBytes))
+	})
 	s.mustAdd(t, []byte("new"), "ann")
 	s.wantOverlay(t)
 	if _, damaged := mustCheck(t, s); len(damaged) != 1 {
@@ -229,12 +232,12 @@ func TestOpenVersion8(t *testing.T) {
 
 // withoutAWholeHead returns the path of a store in which both states have a changed bit in a value of the head.
 func withoutAWholeHead(t *testing.T, key []byte, at int) string {
-	raw, _ := flip(t, newEveryKind(t, 1), kindOf(headBucket), key, at)
+	raw, _ := flip(t, newEveryKind(t, 1), format.KindOf(format.HeadBucket), key, at)
 	return writeStore(t, changeStore(t, raw, func(*bbolt.Tx) error { return nil }))
 }
 
 func TestSalvageTrustsNoClockOrVersionOfADamagedHead(t *testing.T) {
-	for key, at := range map[string]int{string(clockKey): 3, string(schemaKey): 0} {
+	for key, at := range map[string]int{string(format.ClockKey): 3, string(format.SchemaKey): 0} {
 		t.Run(key, func(t *testing.T) {
 			path := withoutAWholeHead(t, []byte(key), at)
 			var lost string

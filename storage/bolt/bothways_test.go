@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/bbolt"
 	"golang.org/x/sys/unix"
 
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 )
@@ -61,7 +62,7 @@ func (s *Store) beginOverlay(t testing.TB) {
 		return
 	}
 	for range 2 { // the first may be the commit that the log follows
-		must(t, s.writer.do(t.Context(), &task{work: func(t *txn) error { return t.tx.Bucket(headBucket).Put(clockKey, s.age.Save()) }}))
+		must(t, s.writer.do(t.Context(), &task{work: func(t *txn) error { return t.tx.Bucket(format.HeadBucket).Put(format.ClockKey, s.age.Save()) }}))
 	}
 	s.wantOverlay(t)
 }

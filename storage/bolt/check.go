@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/internal/ids"
@@ -17,8 +18,8 @@ import (
 
 // The names of two kinds of record in Checked.Counts.
 const (
-	MessagesName   = "messages"
-	DeliveriesName = "webhook deliveries"
+	MessagesName   = format.MessagesName
+	DeliveriesName = format.DeliveriesName
 )
 
 // Checked is what a check has found.
@@ -26,12 +27,6 @@ type Checked struct {
 	Held    storage.Totals  // mail that was read
 	Counts  []storage.Tally // one for each kind of record, even if the store has none; messages are first
 	Damaged []string        // a line for each damage
-}
-
-// Check is like CheckAll, without the counts.
-func (s *Store) Check(ctx context.Context, progress func(read int64)) (read storage.Totals, damaged []string, err error) {
-	found, err := s.CheckAll(ctx, progress)
-	return found.Held, found.Damaged, err
 }
 
 // CheckAll reads and counts everything in the store: each record, each body, and whether the index and the totals
@@ -44,7 +39,7 @@ func (s *Store) CheckAll(ctx context.Context, progress func(read int64)) (Checke
 	if err := c.all(); err != nil {
 		return Checked{Held: c.read}, fmt.Errorf("checking the store: %w", err)
 	}
-	return Checked{c.read, tallies(c.records), s.damages.endCheck()}, nil
+	return Checked{c.read, format.Tallies(c.records), s.damages.endCheck()}, nil
 }
 
 // Verify is like CheckAll, for a store that nobody else uses. It also compares all records at one moment, as Recount
@@ -54,7 +49,7 @@ func (s *Store) Verify(ctx context.Context, progress func(read int64)) (Checked,
 	if err != nil || len(found.Damaged) > 0 {
 		return found, err
 	}
-	if _, err = s.Recount(ctx); errors.Is(err, errDamaged) {
+	if _, err = s.Recount(ctx); errors.Is(err, storage.ErrDamaged) {
 		found.Damaged, err = []string{err.Error()}, nil
 	}
 	return found, err
@@ -64,7 +59,7 @@ func (s *Store) Verify(ctx context.Context, progress func(read int64)) (Checked,
 func (s *Store) verifyWhole(ctx context.Context) (Checked, error) {
 	found, err := s.Verify(ctx, func(int64) {})
 	if err == nil && len(found.Damaged) > 0 {
-		err = fmt.Errorf("%s: %w", strings.TrimSuffix(found.Damaged[0], ": "+errDamaged.Error()), errDamaged)
+		err = fmt.Errorf("%s: %w", strings.TrimSuffix(found.Damaged[0], ": "+storage.ErrDamaged.Error()), storage.ErrDamaged)
 	}
 	return found, err
 }
@@ -78,23 +73,40 @@ type checker struct {
 }
 
 func (c *checker) all() error {
-	for _, k := range kinds() {
-		var err error
-		switch {
-		case k.checkAll != nil:
-			err = k.checkAll(c, k)
-		case k.check != nil:
-			err = c.entries(c.store.opts.withPolicyCheck(k))
-		}
-		if err != nil {
+	for _, k := range format.Kinds() {
+		if err := c.checkOf(k)(k); err != nil {
 			return err
 		}
 	}
 	return c.others()
 }
 
+// checkOf returns the function that checks all records of a kind, or nil if the kind lacks one.
+func (c *checker) checkOf(k format.Kind) func(format.Kind) error {
+	if k.Check != nil {
+		return c.entries
+	}
+	return map[string]func(format.Kind) error{
+		string(format.HeadBucket):      c.head,
+		string(format.LogBucket):       c.mail,
+		string(format.MailIndexBucket): c.index,
+		string(format.HookLogBucket):   c.deliveries,
+		string(format.ChallengeBucket): c.challenges,
+	}[string(k.Path.Last())]
+}
+
+// head records a damaged head as a finding, and returns only other errors.
+func (c *checker) head(k format.Kind) error {
+	err := c.store.view(format.CheckUsable)
+	if errors.Is(err, storage.ErrDamaged) {
+		c.store.damaged("the "+k.Name, err)
+		return nil
+	}
+	return err
+}
+
 // each calls check for each record of a log, in transactions of their own. What check returns is called after that.
-func (c *checker) each(log func(*layered.Tx) recordLog, check func(l *recordLog, key []byte, r record) (after func() error)) error {
+func (c *checker) each(log func(*layered.Tx) recordLog, check func(l *recordLog, key []byte, r format.Record) (after func() error)) error {
 	for key := []byte{0}; key != nil; {
 		if err := c.ctx.Err(); err != nil {
 			return context.Cause(c.ctx)
@@ -107,21 +119,21 @@ func (c *checker) each(log func(*layered.Tx) recordLog, check func(l *recordLog,
 			next, r, ok, err := l.next(l.all(), last)
 			key = bytes.Clone(next)
 			if ok {
-				after, err = check(&l, key, r), r.checkHead(key)
+				after, err = check(&l, key, r), r.CheckHead(key)
 			}
-			if key != nil && errors.Is(err, errDamaged) {
+			if key != nil && errors.Is(err, storage.ErrDamaged) {
 				l.damaged(key, err)
 				err = nil
 			}
 			return err
 		})
-		if key == nil && errors.Is(err, errDamaged) {
+		if key == nil && errors.Is(err, storage.ErrDamaged) {
 			c.store.damaged(fmt.Sprintf("what is behind %x", last), err)
 		}
 		if err == nil && after != nil {
 			err = after()
 		}
-		if err != nil && !errors.Is(err, storage.ErrGone) && !errors.Is(err, errDamaged) {
+		if err != nil && !errors.Is(err, storage.ErrGone) && !errors.Is(err, storage.ErrDamaged) {
 			return err
 		}
 	}
@@ -129,23 +141,23 @@ func (c *checker) each(log func(*layered.Tx) recordLog, check func(l *recordLog,
 }
 
 // mail checks the envelopes.
-func (c *checker) mail(k kind) error {
+func (c *checker) mail(k format.Kind) error {
 	log := func(tx *layered.Tx) recordLog { return c.store.mailLog(tx, 0) }
-	return c.each(log, func(l *recordLog, key []byte, r record) func() error {
+	return c.each(log, func(l *recordLog, key []byte, r format.Record) func() error {
 		owners, err := l.ownersWithCopy(key, r)
 		o := noteOwner
 		if len(owners) > 0 {
 			o = owners[0]
 		}
 		msg := c.store.Mailbox().message(o, key, r)
-		if err == nil && len(owners) != int(r.copies) {
-			err = fmt.Errorf("%d copies, and the record says %d: %w", len(owners), r.copies, errDamaged)
+		if err == nil && len(owners) != int(r.Copies) {
+			err = fmt.Errorf("%d copies, and the record says %d: %w", len(owners), r.Copies, storage.ErrDamaged)
 		}
 		if err != nil {
 			c.store.damaged("the copies of message "+msg.ID, err)
 		}
 		return func() error {
-			c.records[k.name] += int64(len(owners))
+			c.records[k.Name] += int64(len(owners))
 			c.count(msg.Size, len(owners))
 			_, err := msg.Body.WriteTo(io.Discard) // it reports damage itself
 			return err
@@ -154,22 +166,22 @@ func (c *checker) mail(k kind) error {
 }
 
 func (c *checker) count(bytes int64, copies int) {
-	c.read = plus(c.read, bytes*int64(copies), int64(copies))
+	c.read = format.Plus(c.read, bytes*int64(copies), int64(copies))
 	c.progress(c.read.Bytes)
 }
 
 // ownersWithCopy is copyOwners, and returns an error if a page is damaged.
-func (l *recordLog) ownersWithCopy(key []byte, r record) (owners []owner, err error) {
+func (l *recordLog) ownersWithCopy(key []byte, r format.Record) (owners []format.Owner, err error) {
 	defer guard.Recover(&err)
 	return l.copyOwners(key, r)
 }
 
 // deliveries checks the webhook deliveries.
-func (c *checker) deliveries(k kind) error {
+func (c *checker) deliveries(k format.Kind) error {
 	log := func(tx *layered.Tx) recordLog { return c.store.hookLog(tx, 0) }
-	return c.each(log, func(l *recordLog, key []byte, r record) func() error {
+	return c.each(log, func(l *recordLog, key []byte, r format.Record) func() error {
 		id := ids.Delivery(key).String()
-		c.records[k.name]++
+		c.records[k.Name]++
 		return func() error {
 			_, err := c.store.Hooks().Sealed(c.ctx, id)
 			return err
@@ -178,7 +190,7 @@ func (c *checker) deliveries(k kind) error {
 }
 
 // index checks each mailbox: that its entries have records, and that its totals are right.
-func (c *checker) index(mailboxes kind) error {
+func (c *checker) index(mailboxes format.Kind) error {
 	sum, whole := storage.Totals{}, true
 	for from := []byte{}; from != nil; {
 		if err := c.ctx.Err(); err != nil {
@@ -192,7 +204,7 @@ func (c *checker) index(mailboxes kind) error {
 			}
 			return err
 		})
-		if errors.Is(err, errDamaged) {
+		if errors.Is(err, storage.ErrDamaged) {
 			c.store.damaged(fmt.Sprintf("the index of the mail, behind %x", from), err)
 			whole, err = false, nil
 		}
@@ -209,17 +221,17 @@ func (c *checker) index(mailboxes kind) error {
 		err := l.loadState(tx)
 		k := l.owners.Cursor()
 		for key, _ := k.Seek([]byte{}); key != nil && err == nil; key, _ = k.Next() {
-			o := owner(key)
-			_, v := k.Seek(l.layout.ownerTotalsKey(o)) // checkMailbox has found that they are there
+			o := format.Owner(key)
+			_, v := k.Seek(l.layout.OwnerTotalsKey(o)) // checkMailbox has found that they are there
 			var t storage.Totals
-			t, err = decodeTotals(v)
-			sum = plus(sum, t.Bytes, t.Messages)
-			c.records[mailboxes.name]++
+			t, err = format.DecodeTotals(v)
+			sum = format.Plus(sum, t.Bytes, t.Messages)
+			c.records[mailboxes.Name]++
 		}
-		if err == nil && sum != l.totals {
-			err = fmt.Errorf("the mailboxes have %+v, and the totals say %+v: %w", sum, l.totals, errDamaged)
+		if err == nil && sum != l.Totals {
+			err = fmt.Errorf("the mailboxes have %+v, and the totals say %+v: %w", sum, l.Totals, storage.ErrDamaged)
 		}
-		if errors.Is(err, errDamaged) {
+		if errors.Is(err, storage.ErrDamaged) {
 			c.store.damaged("the totals of the mail", err)
 			err = nil
 		}
@@ -234,24 +246,24 @@ func (l *recordLog) checkMailbox(from []byte) (next []byte, err error) {
 	var sum storage.Totals
 	k, v := c.Seek(from)
 	for ; k != nil; k, v = c.Next() {
-		o, isTotals := l.layout.totalsOwner(k)
+		o, isTotals := l.layout.TotalsOwner(k)
 		if isTotals {
-			t, errTotals := decodeTotals(v)
+			t, errTotals := format.DecodeTotals(v)
 			next, _ = c.Next()
 			if errTotals == nil && t != sum {
-				errTotals = fmt.Errorf("mailbox %x has %+v, and its totals say %+v: %w", o[:4], sum, t, errDamaged)
+				errTotals = fmt.Errorf("mailbox %x has %+v, and its totals say %+v: %w", o[:4], sum, t, storage.ErrDamaged)
 			}
 			return bytes.Clone(next), errors.Join(err, errTotals)
 		}
-		e, errEntry := decodeEntry(v)
+		e, errEntry := format.DecodeEntry(v)
 		if errEntry == nil && l.records.Get(k[len(o):]) == nil {
-			errEntry = fmt.Errorf("message %s is missing: %w", l.store.names.ID(o, sequenceOf(k[len(o):])), errDamaged)
+			errEntry = fmt.Errorf("message %s is missing: %w", l.store.names.ID(o, format.SequenceOf(k[len(o):])), storage.ErrDamaged)
 		}
 		err = cmp.Or(err, errEntry) // one is enough to find the mailbox
-		sum = plus(sum, int64(e.size), 1)
+		sum = format.Plus(sum, int64(e.Size), 1)
 	}
 	if sum.Messages > 0 {
-		err = errors.Join(err, fmt.Errorf("a mailbox without totals: %w", errDamaged))
+		err = errors.Join(err, fmt.Errorf("a mailbox without totals: %w", storage.ErrDamaged))
 	}
 	return nil, err
 }
@@ -273,7 +285,7 @@ func (c *checker) others() error {
 		},
 	} {
 		err := c.store.view(check)
-		if errors.Is(err, errDamaged) {
+		if errors.Is(err, storage.ErrDamaged) {
 			c.store.damaged(name, err)
 		} else if err != nil {
 			return err
@@ -285,22 +297,22 @@ func (c *checker) others() error {
 func (l *recordLog) checkHookTotals() error {
 	var sum storage.Totals
 	c := l.owners.Cursor()
-	for k, v := c.Seek([]byte{totalsMark}); k != nil; k, v = c.Next() {
-		t, err := decodeTotals(v)
+	for k, v := c.Seek([]byte{format.TotalsMark}); k != nil; k, v = c.Next() {
+		t, err := format.DecodeTotals(v)
 		if err != nil {
 			return err
 		}
-		sum = plus(sum, t.Bytes, t.Messages)
+		sum = format.Plus(sum, t.Bytes, t.Messages)
 	}
 	var ofComputers storage.Totals
-	for _, t := range l.computers.held {
-		ofComputers = plus(ofComputers, t.Bytes, t.Messages)
+	for _, t := range l.computers.Held {
+		ofComputers = format.Plus(ofComputers, t.Bytes, t.Messages)
 	}
-	if ofComputers != l.totals {
+	if ofComputers != l.Totals {
 		return errComputers
 	}
-	if sum != l.totals {
-		return fmt.Errorf("the hooks have %+v, and the totals say %+v: %w", sum, l.totals, errDamaged)
+	if sum != l.Totals {
+		return fmt.Errorf("the hooks have %+v, and the totals say %+v: %w", sum, l.Totals, storage.ErrDamaged)
 	}
 	return nil
 }
@@ -309,20 +321,21 @@ func (l *recordLog) checkHookTotals() error {
 const entriesPerView = 64
 
 // entries checks and counts the entries of a kind. If a page is damaged, it goes on behind it.
-func (c *checker) entries(k kind) error {
+func (c *checker) entries(k format.Kind) error {
+	k = k.WithPolicyCheck(c.store.opts.CheckPolicy)
 	for from := []byte{}; from != nil; {
 		if err := c.ctx.Err(); err != nil {
 			return context.Cause(c.ctx)
 		}
 		var next []byte
 		err := c.store.view(func(tx *layered.Tx) error {
-			if t, ok := k.open(tx); ok {
+			if t, ok := k.Open(tx); ok {
 				next = c.someEntries(k, t, from)
 			}
 			return nil
 		})
-		if errors.Is(err, errDamaged) {
-			c.store.damaged("the "+k.name, err)
+		if errors.Is(err, storage.ErrDamaged) {
+			c.store.damaged("the "+k.Name, err)
 		} else if err != nil {
 			return err
 		}
@@ -333,15 +346,15 @@ func (c *checker) entries(k kind) error {
 }
 
 // someEntries checks entries from a key on, and returns the key from which to go on, or nil at the end.
-func (c *checker) someEntries(k kind, t tree, from []byte) (next []byte) {
+func (c *checker) someEntries(k format.Kind, t tree, from []byte) (next []byte) {
 	err := guard.Do(func() error {
 		cursor := t.Cursor()
 		key, value := cursor.Seek(from)
 		for n := 0; key != nil && n < entriesPerView; n++ {
 			from = key
-			c.records[k.tallyName(key)]++
-			if err := k.checkEntry(t, key, value); err != nil {
-				c.store.damaged(k.entryName(key), err)
+			c.records[k.TallyName(key)]++
+			if err := k.CheckEntry(t, key, value); err != nil {
+				c.store.damaged(k.EntryName(key), err)
 			}
 			key, value = cursor.Next()
 		}
@@ -349,7 +362,7 @@ func (c *checker) someEntries(k kind, t tree, from []byte) (next []byte) {
 		return nil
 	})
 	if err != nil {
-		c.store.damaged(k.entryName(from), err)
+		c.store.damaged(k.EntryName(from), err)
 		return c.store.keyBehind(t, from)
 	}
 	return next

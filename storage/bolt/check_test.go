@@ -11,15 +11,14 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 )
 
 func mustCheck(t testing.TB, s *Store) (read storage.Totals, damaged []string) {
 	t.Helper()
-	read, damaged, err := s.Check(t.Context(), func(int64) {})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return read, damaged
+	found, err := s.CheckAll(t.Context(), noProgress)
+	must(t, err)
+	return found.Held, found.Damaged
 }
 
 func TestCheckReadsEverything(t *testing.T) {
@@ -42,20 +41,24 @@ func TestCheckFindsEachDamage(t *testing.T) {
 		damage func(tx *bbolt.Tx) error
 		want   string
 	}{
-		{"a record", func(tx *bbolt.Tx) error { return tx.Bucket(logBucket).Put(sequenceKey(1), make([]byte, 30)) }, "record "},
+		{"a record", func(tx *bbolt.Tx) error {
+			return tx.Bucket(format.LogBucket).Put(format.SequenceKey(1), make([]byte, 30))
+		}, "record "},
 		{"a body", func(tx *bbolt.Tx) error {
-			return tx.Bucket(logBucket).Bucket(bodyKey(sequenceKey(2))).Put(pieceKey(1), make([]byte, pieceBytes))
+			return tx.Bucket(format.LogBucket).Bucket(format.BodyKey(format.SequenceKey(2))).Put(format.PieceKey(1), make([]byte, format.PieceBytes))
 		}, "message "},
-		{"a missing body", func(tx *bbolt.Tx) error { return tx.Bucket(logBucket).DeleteBucket(bodyKey(sequenceKey(2))) }, "without its body"},
-		{"a missing record", func(tx *bbolt.Tx) error { return tx.Bucket(logBucket).Delete(sequenceKey(1)) }, "is missing"},
+		{"a missing body", func(tx *bbolt.Tx) error {
+			return tx.Bucket(format.LogBucket).DeleteBucket(format.BodyKey(format.SequenceKey(2)))
+		}, "without its body"},
+		{"a missing record", func(tx *bbolt.Tx) error { return tx.Bucket(format.LogBucket).Delete(format.SequenceKey(1)) }, "is missing"},
 		{"a missing entry", func(tx *bbolt.Tx) error {
-			return tx.Bucket(mailIndexBucket).Delete(entryKey(ownerOf("ann"), sequenceKey(1)))
+			return tx.Bucket(format.MailIndexBucket).Delete(format.EntryKey(format.OwnerOf("ann"), format.SequenceKey(1)))
 		}, "copies"},
 		{"the totals of a mailbox", func(tx *bbolt.Tx) error {
-			return tx.Bucket(mailIndexBucket).Put(mailLayout.ownerTotalsKey(ownerOf("ann")), encodeTotals(storage.Totals{Messages: 9}))
+			return tx.Bucket(format.MailIndexBucket).Put(format.MailLayout.OwnerTotalsKey(format.OwnerOf("ann")), format.EncodeTotals(storage.Totals{Messages: 9}))
 		}, "its totals say"},
 		{"the totals", func(tx *bbolt.Tx) error {
-			return tx.Bucket(headBucket).Put(totalsKey, encodeTotals(storage.Totals{Messages: 9}))
+			return tx.Bucket(format.HeadBucket).Put(format.TotalsKey, format.EncodeTotals(storage.Totals{Messages: 9}))
 		}, "the totals of the mail"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -104,7 +107,7 @@ func TestCheckWorksWhileMailArrivesAndIsRemoved(t *testing.T) {
 	}
 	stop()
 	<-done
-	if _, _, err := s.Check(ctx, func(int64) {}); !errors.Is(err, context.Canceled) {
+	if _, err := s.CheckAll(ctx, func(int64) {}); !errors.Is(err, context.Canceled) {
 		t.Errorf("Check = %v, want %v", err, context.Canceled)
 	}
 }

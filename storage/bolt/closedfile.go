@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/internal/age"
 	"github.com/holdmail/holdmail/storage/internal/ids"
@@ -30,7 +31,7 @@ func IsEmpty(path string) (bool, error) {
 
 func isEmpty(path string) (empty bool, err error) {
 	err = viewClosed(path, lockTimeout, func(tx *layered.Tx) error {
-		version, err := checkSchema(tx)
+		version, err := format.CheckSchema(tx)
 		if err != nil {
 			return err
 		}
@@ -49,19 +50,19 @@ func isEmpty(path string) (empty bool, err error) {
 
 // hasRecords reports whether the store has mail or deliveries, or may have some that its totals do not count.
 func hasRecords(tx *layered.Tx) (bool, error) {
-	mail, errMail := readState(tx, totalsKey)
-	deliveries, errDeliveries := readState(tx, hookTotalsKey)
-	return mail.totals.Messages > 0 || deliveries.totals.Messages > 0 || checkNothingLost(tx) != nil, errors.Join(checkHead(tx), errMail, errDeliveries)
+	mail, errMail := format.ReadState(tx, format.TotalsKey)
+	deliveries, errDeliveries := format.ReadState(tx, format.HookTotalsKey)
+	return mail.Totals.Messages > 0 || deliveries.Totals.Messages > 0 || format.CheckNothingLost(tx) != nil, errors.Join(format.CheckHead(tx), errMail, errDeliveries)
 }
 
 // hasPolicies reports whether the store has a policy that is not cleared. A damaged one counts.
 func hasPolicies(tx *layered.Tx, version int) bool {
-	if !kindOf(policyBucket).isIn(version) {
+	if !format.KindOf(format.PolicyBucket).IsIn(version) {
 		return false
 	}
-	c := policiesOf(tx).Cursor()
+	c := format.PoliciesOf(tx).Cursor()
 	for k, v := c.First(); k != nil; k, v = c.Next() {
-		if p, err := decodePolicy(k, v); err != nil || len(p.document) > 0 {
+		if p, err := format.DecodePolicy(k, v); err != nil || len(p.Document) > 0 {
 			return true
 		}
 	}
@@ -70,10 +71,10 @@ func hasPolicies(tx *layered.Tx, version int) bool {
 
 // hasOpenPayload reports whether the store has a row of a kind that people count.
 func hasOpenPayload(tx *layered.Tx, version int) bool {
-	if !kindOf(rowBucket).isIn(version) {
+	if !format.KindOf(format.RowBucket).IsIn(version) {
 		return false
 	}
-	rows := treeOf(tx, optionalBucket).Bucket(rowBucket)
+	rows := format.TreeOf(tx, format.OptionalBucket).Bucket(format.RowBucket)
 	for _, kind := range table.Kinds() {
 		if k, _ := rows.Cursor().Seek([]byte(kind.Prefix)); kind.Prefix != "" && kind.Has(string(k)) {
 			return true
@@ -89,21 +90,21 @@ const maxWaitingKeys = 100_000
 // nothing, and does not wait for a relay that has the store open. The error is fs.ErrNotExist if there is no store.
 func ReadWaiting(path string, clock storage.Clock, limit int, row string) (w storage.Waiting, err error) {
 	err = viewClosed(path, time.Nanosecond, func(tx *layered.Tx) error {
-		version, err := checkSchema(tx)
+		version, err := format.CheckSchema(tx)
 		if err != nil {
 			return err
 		}
-		if err := checkHead(tx); err != nil {
+		if err := format.CheckHead(tx); err != nil {
 			return err
 		}
-		head := tx.Bucket(headBucket)
-		now, _, err := age.Restore(clock, head.Get(clockKey))
+		head := tx.Bucket(format.HeadBucket)
+		now, _, err := age.Restore(clock, head.Get(format.ClockKey))
 		if err != nil {
 			return err
 		}
-		w.Origin = originOf(head.Get(secretKey))
-		w.HasRow = kindOf(rowBucket).isIn(version) && treeOf(tx, optionalBucket).Bucket(rowBucket).Get([]byte(row)) != nil
-		return errors.Join(addWaiting(&w, tx, mailLayout, now.Age(), limit), addWaiting(&w, tx, hookLayout, now.Age(), limit))
+		w.Origin = originOf(head.Get(format.SecretKey))
+		w.HasRow = format.KindOf(format.RowBucket).IsIn(version) && format.TreeOf(tx, format.OptionalBucket).Bucket(format.RowBucket).Get([]byte(row)) != nil
+		return errors.Join(addWaiting(&w, tx, format.MailLayout, now.Age(), limit), addWaiting(&w, tx, format.HookLayout, now.Age(), limit))
 	})
 	if errors.Is(err, ErrInUse) {
 		return storage.Waiting{InUse: true}, nil
@@ -112,16 +113,16 @@ func ReadWaiting(path string, clock storage.Clock, limit int, row string) (w sto
 }
 
 // addWaiting adds the unexpired records of a log to w, newest first. It leaves out damaged ones.
-func addWaiting(w *storage.Waiting, tx *layered.Tx, l layout, now time.Duration, limit int) error {
-	state, err := readState(tx, l.stateKey)
-	if err != nil || state.totals.Messages == 0 {
+func addWaiting(w *storage.Waiting, tx *layered.Tx, l format.Layout, now time.Duration, limit int) error {
+	state, err := format.ReadState(tx, l.StateKey)
+	if err != nil || state.Totals.Messages == 0 {
 		return err
 	}
 	keyBytes := len(ids.Delivery{})
-	if l.indexed() {
-		keyBytes = len(sequenceKey(0))
+	if l.Indexed() {
+		keyBytes = len(format.SequenceKey(0))
 	}
-	c := treeOf(tx, l.records).Cursor()
+	c := format.TreeOf(tx, l.Records).Cursor()
 	k, v := c.Last()
 	hasRecords := false
 	for passed, found := 0, 0; k != nil; k, v = c.Prev() {
@@ -134,19 +135,19 @@ func addWaiting(w *storage.Waiting, tx *layered.Tx, l layout, now time.Duration,
 			w.Partial = true
 			break
 		}
-		r, err := decodeRecord(v, state.oldTTLMillis)
-		left := time.Duration(r.expiresMillis)*time.Millisecond - now
+		r, err := format.DecodeRecord(v, state.OldTTLMillis)
+		left := time.Duration(r.ExpiresMillis)*time.Millisecond - now
 		if err != nil || left <= 0 {
 			continue
 		}
-		record := storage.WaitingRecord{Position: sequenceOf(k), Copies: int64(r.copies), Received: time.UnixMilli(r.receivedMillis), Left: left}
-		if !l.indexed() {
+		record := storage.WaitingRecord{Position: format.SequenceOf(k), Copies: int64(r.Copies), Received: time.UnixMilli(r.ReceivedMillis), Left: left}
+		if !l.Indexed() {
 			record.Delivery = ids.Delivery(k).String()
 		}
 		w.Records, found = append(w.Records, record), found+1
 	}
 	if !hasRecords {
-		return fmt.Errorf("the totals count %d records, and none is found: %w", state.totals.Messages, errDamaged)
+		return fmt.Errorf("the totals count %d records, and none is found: %w", state.Totals.Messages, storage.ErrDamaged)
 	}
 	return nil
 }
@@ -177,12 +178,12 @@ type position struct {
 
 func positionOf(path string) (p position, err error) {
 	err = viewClosed(path, lockTimeout, func(tx *layered.Tx) error {
-		head, log := tx.Top().Bucket(headBucket), tx.Top().Bucket(logBucket)
+		head, log := tx.Top().Bucket(format.HeadBucket), tx.Top().Bucket(format.LogBucket)
 		if !head.Exists() || !log.Exists() {
-			return errNoBucket
+			return format.ErrNoBucket
 		}
-		clock := head.Get(clockKey)
-		p = position{bytes.Clone(head.Get(secretKey)), bytes.Clone(clock[:min(len(clock), 8)]), log.Sequence()}
+		clock := head.Get(format.ClockKey)
+		p = position{bytes.Clone(head.Get(format.SecretKey)), bytes.Clone(clock[:min(len(clock), 8)]), log.Sequence()}
 		return nil
 	})
 	return p, judge(context.Background(), path, boltfile.Copy, err)

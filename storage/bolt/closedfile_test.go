@@ -9,11 +9,12 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 func TestIsEmptyReadsEveryVersionAndChangesNothing(t *testing.T) {
-	for version := 1; version <= schemaVersion; version++ {
+	for version := 1; version <= format.Version; version++ {
 		for _, end := range []string{"closed", "crashed"} {
 			name := fmt.Sprintf("version%d-%s.db.gz", version, end)
 			path := unpack(t, name, t.TempDir())
@@ -25,7 +26,7 @@ func TestIsEmptyReadsEveryVersionAndChangesNothing(t *testing.T) {
 				t.Errorf("%s has changed (%v, %v)", name, errBefore, err)
 			}
 			forgetTotals(t, path)
-			hasPolicy := kindOf(policyBucket).isIn(version)
+			hasPolicy := format.KindOf(format.PolicyBucket).IsIn(version)
 			if empty, err := IsEmpty(path); empty == hasPolicy || err != nil {
 				t.Errorf("IsEmpty(%s without mail) = %v, %v; want %v", name, empty, err, !hasPolicy)
 			}
@@ -40,7 +41,7 @@ func forgetTotals(t *testing.T, path string) {
 		t.Fatal(err)
 	}
 	err = updateHead(db, func(tx *layered.Tx) error {
-		return errors.Join(tx.Bucket(headBucket).Delete(totalsKey), tx.Bucket(headBucket).Delete(hookTotalsKey))
+		return errors.Join(tx.Bucket(format.HeadBucket).Delete(format.TotalsKey), tx.Bucket(format.HeadBucket).Delete(format.HookTotalsKey))
 	})
 	if err := errors.Join(err, db.Close()); err != nil {
 		t.Fatal(err)

@@ -14,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/changes"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/durable"
@@ -181,7 +182,7 @@ func (c *compaction) run(ctx context.Context) error {
 func (c *compaction) noChanges() *changes.Set {
 	var names []string
 	for _, p := range c.trees {
-		names = append(names, string(p.last()))
+		names = append(names, string(p.Last()))
 	}
 	return changes.New(names...)
 }
@@ -280,8 +281,8 @@ func (c *compaction) copyLast(keys []changes.Key) error {
 	defer to.Rollback() // fails after the commit
 	c.stepLeftBytes = lastBytes
 	err = c.store.viewNow(func(from *layered.Tx) error {
-		if isCopying(from) {
-			return errCopying
+		if format.IsCopying(from) {
+			return format.ErrCopying
 		}
 		left, err := c.copyKeys(to, from, keys)
 		if err != nil {
@@ -290,7 +291,7 @@ func (c *compaction) copyLast(keys []changes.Key) error {
 		if len(left) > 0 {
 			return errBusy
 		}
-		return errors.Join(c.copySequences(to, from), to.Bucket(headBucket).Delete(closedKey)) // that key is about the other file
+		return errors.Join(c.copySequences(to, from), to.Bucket(format.HeadBucket).Delete(format.ClosedKey)) // that key is about the other file
 	})
 	if err != nil {
 		return err
@@ -301,7 +302,7 @@ func (c *compaction) copyLast(keys []changes.Key) error {
 // copySequences copies the sequence number of each bucket.
 func (c *compaction) copySequences(to *bbolt.Tx, from *layered.Tx) error {
 	for _, p := range c.trees {
-		if err := p.inCopy(to).SetSequence(p.find(from).Sequence()); err != nil {
+		if err := inCopy(to, p).SetSequence(p.Find(from).Sequence()); err != nil {
 			return err
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 	"github.com/holdmail/holdmail/storage/storagetest"
 )
@@ -170,7 +171,7 @@ func openCompacting(t testing.TB, disk string, o storage.Options) storagetest.En
 			switch {
 			case errors.Is(err, storage.ErrClosed):
 				return
-			case err != nil && !errors.Is(err, errBusy) && !errors.Is(err, errCopying):
+			case err != nil && !errors.Is(err, errBusy) && !errors.Is(err, format.ErrCopying):
 				t.Error(err)
 				return
 			}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
@@ -66,36 +67,36 @@ func (s *Store) keyBehind(t tree, key []byte) []byte {
 
 // removeBody frees the pages of a record's body. If a damaged page leads to the pages of other mail, that mail would be
 // lost, so removeBody reads the body first, and leaves it in the file unless it is the one that was deposited.
-func (l *recordLog) removeBody(key []byte, r record) error {
+func (l *recordLog) removeBody(key []byte, r format.Record) error {
 	if err := l.checkBodyBucket(key, r); err != nil {
 		l.store.damaged(fmt.Sprintf("the body of removed record %x, which stays in the file", key), err)
 		return nil
 	}
-	return l.records.DeleteBucket(bodyKey(key))
+	return l.records.DeleteBucket(format.BodyKey(key))
 }
 
 // checkBodyBucket returns an error if a body in a bucket of its own is damaged.
-func (l *recordLog) checkBodyBucket(key []byte, r record) (err error) {
+func (l *recordLog) checkBodyBucket(key []byte, r format.Record) (err error) {
 	defer guard.Recover(&err)
-	body := l.records.Bucket(bodyKey(key))
+	body := l.records.Bucket(format.BodyKey(key))
 	if !body.Exists() {
-		return errNoBody
+		return format.ErrNoBody
 	}
-	check, size := bodyCheck{record: r}, 0
+	check, size := format.BodyCheck{Record: r}, 0
 	err = body.ForEach(func(k, v []byte) error {
 		if v == nil {
-			return errBody // a bucket, with pages of other mail
+			return format.ErrBody // a bucket, with pages of other mail
 		}
-		if bytes.Equal(k, sharersKey) {
+		if bytes.Equal(k, format.SharersKey) {
 			return nil
 		}
 		size += len(v)
-		return check.add(v)
+		return check.Add(v)
 	})
-	if err == nil && size != int(r.size) {
-		err = errBody
+	if err == nil && size != int(r.Size) {
+		err = format.ErrBody
 	}
-	return errors.Join(err, check.err())
+	return errors.Join(err, check.Err())
 }
 
 // commitDespiteDamage commits the overlay, and then each task by itself, after bbolt could not read a page that their common

@@ -18,6 +18,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/clock"
 )
 
@@ -33,7 +34,7 @@ func testDamagedRecordAffectsNoOther(t *testing.T, o Options) {
 		s.mustAdd(t, []byte(text), "ann")
 	}
 	s.changePages(t, func(tx *bbolt.Tx) error {
-		return tx.Bucket(logBucket).Put(sequenceKey(1), make([]byte, 30))
+		return tx.Bucket(format.LogBucket).Put(format.SequenceKey(1), make([]byte, 30))
 	})
 	var got []string
 	for m, err := range s.Mailbox().List(t.Context(), "ann", "") {
@@ -76,8 +77,8 @@ func testDamagedRecordWithItsOwnTTLAffectsNoOther(t *testing.T, o Options) {
 		}
 	}
 	s.changePages(t, func(tx *bbolt.Tx) error {
-		log := tx.Bucket(logBucket)
-		return errors.Join(log.Put(sequenceKey(1), make([]byte, 30)), log.Delete(sequenceKey(2)))
+		log := tx.Bucket(format.LogBucket)
+		return errors.Join(log.Put(format.SequenceKey(1), make([]byte, 30)), log.Delete(format.SequenceKey(2)))
 	})
 	c.Advance(time.Minute)
 	s.mustAdd(t, []byte("new"), "bob")
@@ -93,7 +94,7 @@ func TestZerosInOldMailAreNotDelivered(t *testing.T) {
 	o.Clock = clock.NewFake(createdAt())
 	s := mustOpen(t, path, o)
 	s.changePages(t, func(tx *bbolt.Tx) error { // the large message
-		return tx.Bucket(logBucket).Bucket(bodyKey(sequenceKey(2))).Put(pieceKey(0), make([]byte, 30_000))
+		return tx.Bucket(format.LogBucket).Bucket(format.BodyKey(format.SequenceKey(2))).Put(format.PieceKey(0), make([]byte, 30_000))
 	})
 	for m, err := range s.Mailbox().List(t.Context(), "bob", "") {
 		if err != nil {
@@ -139,9 +140,9 @@ func testADamagedPageCostsOnlyWhatIsOnIt(t *testing.T, o Options) {
 	}{
 		{"a page of records", func([]string, *Store) [][]byte { return [][]byte{[]byte("letter 0050 ")} }},
 		{"a page of the index", func(ids []string, s *Store) [][]byte {
-			o := ownerOf("ann")
+			o := format.OwnerOf("ann")
 			sequence, _ := s.names.Sequence(o, ids[200])
-			return [][]byte{entryKey(o, sequenceKey(sequence))}
+			return [][]byte{format.EntryKey(o, format.SequenceKey(sequence))}
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -239,7 +240,7 @@ func testALackOfSpaceInADamagedFile(t *testing.T, o Options) {
 	}
 	s.db.MaxSize = int(s.writer.space.Size())
 	err := boltfile.Update(s.db, func(tx *bbolt.Tx) error {
-		return tx.Bucket(logBucket).Put(sequenceKey(1000), make([]byte, 2*s.db.MaxSize))
+		return tx.Bucket(format.LogBucket).Put(format.SequenceKey(1000), make([]byte, 2*s.db.MaxSize))
 	})
 	if !errors.Is(err, berrors.ErrMaxSizeReached) {
 		t.Errorf("a commit that is larger than the file: %v; want %v", err, berrors.ErrMaxSizeReached)
@@ -257,15 +258,15 @@ type headField struct {
 
 func headFields() []headField {
 	return []headField{
-		{"flags", 0, flagIndexed, true},
+		{"flags", 0, format.FlagIndexed, true},
 		{"expiry long ago", 3, 0x10, true},
 		{"expiry far ahead", 4, 0x01, true},
 		{"expiry a little off", 8, 0x01, true},
 		{"arrival", 16, 0x01, true},
 		{"size", 20, 0x01, false},
-		{"checksum of the body", recordHeadBytes, 0x01, false},
-		{"checksum of the head", recordHeadBytes + 4, 0x01, true},
-		{"owner", recordHeadBytes + 8, 0x01, true},
+		{"checksum of the body", format.RecordHeadBytes, 0x01, false},
+		{"checksum of the head", format.RecordHeadBytes + 4, 0x01, true},
+		{"owner", format.RecordHeadBytes + 8, 0x01, true},
 	}
 }
 
@@ -314,7 +315,7 @@ func TestMailWithADamagedHeadDoesNotExpire(t *testing.T) {
 		})
 		for _, f := range headFields() {
 			t.Run(fmt.Sprint(f.name, " ", ttl), func(t *testing.T) {
-				s := openLater(t, writeStore(t, flipFirst(t, raw, logBucket, f.at, f.bit)), 2*time.Hour)
+				s := openLater(t, writeStore(t, flipFirst(t, raw, format.LogBucket, f.at, f.bit)), 2*time.Hour)
 				s.mustAdd(t, []byte("new"), "cid")
 				if held, err := s.Totals(t.Context()); held.Messages != 2 || err != nil {
 					t.Errorf("the store has %+v, %v; want the damaged message and the new one", held, err)
@@ -342,7 +343,7 @@ func TestADeliveryWithADamagedHeadDoesNotExpire(t *testing.T) {
 	})
 	for _, f := range slices.DeleteFunc(headFields(), func(f headField) bool { return !f.readable }) {
 		t.Run(f.name, func(t *testing.T) {
-			s := openLater(t, writeStore(t, flipFirst(t, raw, hookLogBucket, f.at, f.bit)), 2*time.Hour)
+			s := openLater(t, writeStore(t, flipFirst(t, raw, format.HookLogBucket, f.at, f.bit)), 2*time.Hour)
 			must(t, s.Hooks().RemoveExpired(t.Context()))
 			if held, err := s.Hooks().Totals(t.Context()); held.Deliveries != 1 || err != nil {
 				t.Errorf("the store has %+v, %v; want the damaged delivery", held, err)
@@ -366,7 +367,7 @@ func TestSalvageGivesADamagedHeadAFreshLifetime(t *testing.T) {
 	raw := fileOf(t, func(s *Store) { s.mustAdd(t, []byte("mail"), "ann") })
 	for _, f := range headFields()[:5] {
 		t.Run(f.name, func(t *testing.T) {
-			path := writeStore(t, flipFirst(t, raw, logBucket, f.at, f.bit))
+			path := writeStore(t, flipFirst(t, raw, format.LogBucket, f.at, f.bit))
 			_, err := Salvage(t.Context(), path, path+".new", everyKindOptions(), func(string) {})
 			must(t, err)
 			s := openLater(t, path+".new", time.Hour-time.Second)

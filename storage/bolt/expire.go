@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
@@ -19,31 +20,31 @@ import (
 // expiries. It costs a commit up to two more pages (docs/dev/storage.md).
 
 // setExpiry sets when a new record expires. It comes before l.records has the record.
-func (l *recordLog) setExpiry(key []byte, r *record, ttl time.Duration) error {
+func (l *recordLog) setExpiry(key []byte, r *format.Record, ttl time.Duration) error {
 	usual := ttl == 0 || ttl == l.ttl
 	if ttl == 0 {
 		ttl = l.ttl
 	}
-	r.expiresMillis = (l.age + ttl).Milliseconds()
+	r.ExpiresMillis = (l.age + ttl).Milliseconds()
 	// Records with a longer TTL would put all that follow them out of order.
-	if usual && r.expiresMillis >= l.newestMillis && sequenceOf(key) > l.records.Sequence() {
-		l.newestMillis = r.expiresMillis
+	if usual && r.ExpiresMillis >= l.NewestMillis && format.SequenceOf(key) > l.records.Sequence() {
+		l.NewestMillis = r.ExpiresMillis
 		return nil
 	}
-	r.indexed = true
-	l.noneExpired = l.noneExpired && l.timeUntil(r.expiresMillis) > 0
-	return l.records.Put(expiryKey(r.expiresMillis, key), nil)
+	r.Indexed = true
+	l.noneExpired = l.noneExpired && l.timeUntil(r.ExpiresMillis) > 0
+	return l.records.Put(format.ExpiryKey(r.ExpiresMillis, key), nil)
 }
 
 // expired reports whether a record has expired. One with a damaged head never does, because its expiry may be wrong.
-func (l *recordLog) expired(key []byte, r record) bool {
-	return l.timeUntil(r.expiresMillis) <= 0 && !l.hasDamagedHead(key, r)
+func (l *recordLog) expired(key []byte, r format.Record) bool {
+	return l.timeUntil(r.ExpiresMillis) <= 0 && !l.hasDamagedHead(key, r)
 }
 
 // timeLeft returns the time until a record expires, or a whole TTL if it is too damaged to expire.
-func (l *recordLog) timeLeft(key []byte, r record) time.Duration {
-	left := l.timeUntil(r.expiresMillis)
-	if r.damaged || left <= 0 && l.hasDamagedHead(key, r) {
+func (l *recordLog) timeLeft(key []byte, r format.Record) time.Duration {
+	left := l.timeUntil(r.ExpiresMillis)
+	if r.Damaged || left <= 0 && l.hasDamagedHead(key, r) {
 		return l.ttl
 	}
 	return left
@@ -54,8 +55,8 @@ func (l *recordLog) timeUntil(expires int64) time.Duration {
 }
 
 // hasDamagedHead checks the head of a record, and reports the damage.
-func (l *recordLog) hasDamagedHead(key []byte, r record) bool {
-	err := r.checkHead(key)
+func (l *recordLog) hasDamagedHead(key []byte, r format.Record) bool {
+	err := r.CheckHead(key)
 	if err != nil {
 		l.damaged(key, err)
 	}
@@ -63,25 +64,25 @@ func (l *recordLog) hasDamagedHead(key []byte, r record) bool {
 }
 
 func (l *recordLog) damaged(key []byte, err error) {
-	l.store.damaged(fmt.Sprintf("record %x of %s", key, l.layout.records), err)
+	l.store.damaged(fmt.Sprintf("record %x of %s", key, l.layout.Records), err)
 }
 
 // removeExpiry removes a record from the index of expiries. A damaged head cannot tell whether and where it is there.
-func (l *recordLog) removeExpiry(key []byte, r record) error {
-	if r.checkHead(key) != nil {
-		r.expiresMillis, r.indexed = l.findExpiry(key)
+func (l *recordLog) removeExpiry(key []byte, r format.Record) error {
+	if r.CheckHead(key) != nil {
+		r.ExpiresMillis, r.Indexed = l.findExpiry(key)
 	}
-	if !r.indexed {
+	if !r.Indexed {
 		return nil
 	}
-	return l.records.Delete(expiryKey(r.expiresMillis, key))
+	return l.records.Delete(format.ExpiryKey(r.ExpiresMillis, key))
 }
 
 // findExpiry searches the whole index of expiries for a record.
 func (l *recordLog) findExpiry(key []byte) (expires int64, ok bool) {
 	c := l.records.Cursor()
-	for k, _ := c.Seek([]byte{expiryMark}); len(k) > 0 && k[0] == expiryMark; k, _ = c.Next() {
-		if expires, of := parseExpiryKey(k); bytes.Equal(of, key) {
+	for k, _ := c.Seek([]byte{format.ExpiryMark}); len(k) > 0 && k[0] == format.ExpiryMark; k, _ = c.Next() {
+		if expires, of := format.ParseExpiryKey(k); bytes.Equal(of, key) {
 			return expires, true
 		}
 	}
@@ -89,10 +90,10 @@ func (l *recordLog) findExpiry(key []byte) (expires int64, ok bool) {
 }
 
 // firstExpired returns an expired record; ok is false if there is none.
-func (l *recordLog) firstExpired() (key []byte, r record, ok bool, err error) {
+func (l *recordLog) firstExpired() (key []byte, r format.Record, ok bool, err error) {
 	expiries := l.records.Cursor()
-	for k, _ := expiries.Seek([]byte{expiryMark}); len(k) > 0 && k[0] == expiryMark; k, _ = expiries.Next() {
-		expires, key := parseExpiryKey(k)
+	for k, _ := expiries.Seek([]byte{format.ExpiryMark}); len(k) > 0 && k[0] == format.ExpiryMark; k, _ = expiries.Next() {
+		expires, key := format.ParseExpiryKey(k)
 		if l.timeUntil(expires) > 0 {
 			break
 		}
@@ -100,23 +101,23 @@ func (l *recordLog) firstExpired() (key []byte, r record, ok bool, err error) {
 			return bytes.Clone(key), r, true, nil
 		}
 	}
-	for key = sequenceKey(l.removedUpTo); ; {
+	for key = format.SequenceKey(l.RemovedUpTo); ; {
 		key, r, ok, err = l.next(l.all(), key)
 		switch {
-		case errors.Is(err, errDamaged) && key != nil:
+		case errors.Is(err, storage.ErrDamaged) && key != nil:
 			continue // a damaged record is skipped here too
 		case err != nil:
-			return nil, record{}, false, err
+			return nil, format.Record{}, false, err
 		case !ok:
-			l.removedUpTo = l.records.Sequence()
-			return nil, record{}, false, nil
-		case r.indexed:
+			l.RemovedUpTo = l.records.Sequence()
+			return nil, format.Record{}, false, nil
+		case r.Indexed:
 			continue
 		}
 		// No record in order expires after the newest, so a later expiry is suspect too.
-		due := l.timeUntil(r.expiresMillis) <= 0
-		if suspect := due || r.expiresMillis > l.newestMillis; !suspect || !l.hasDamagedHead(key, r) {
-			l.removedUpTo = sequenceOf(key) - 1
+		due := l.timeUntil(r.ExpiresMillis) <= 0
+		if suspect := due || r.ExpiresMillis > l.NewestMillis; !suspect || !l.hasDamagedHead(key, r) {
+			l.RemovedUpTo = format.SequenceOf(key) - 1
 			return key, r, due, nil
 		}
 	}
@@ -135,7 +136,7 @@ func (l *recordLog) expire(enough int) (removed int, err error) {
 			return removed, err
 		}
 		copies, err := l.remove(key, r, nil)
-		if copies == 0 && (err == nil || errors.Is(err, errNoBody)) { // a damaged record without copies would stay the first
+		if copies == 0 && (err == nil || errors.Is(err, format.ErrNoBody)) { // a damaged record without copies would stay the first
 			copies = 1
 			err = l.removeRecord(key, r)
 		}
@@ -158,7 +159,7 @@ var errExpiredLeft = fmt.Errorf("expired records are not removed yet: %w", stora
 
 // makeSpace removes some expired records, and checks that a record of size bytes for each of the
 // owners is below the caps and the shares. It never removes an unexpired record.
-func (l *recordLog) makeSpace(a addition, shares []share, size int64) error {
+func (l *recordLog) makeSpace(a addition, shares []format.Share, size int64) error {
 	n := int64(len(a.owners))
 	if size > l.caps.owner.Bytes || size > l.caps.all.Bytes/n || n > l.caps.all.Messages {
 		return fmt.Errorf("larger than a cap: %w", storage.ErrFull)
@@ -187,11 +188,11 @@ func (l *recordLog) unlessExpiredLeft(full error) error {
 // checkCaps returns storage.ErrFull if a record of size bytes for each of the owners would exceed
 // a cap. Each home computer has caps of its own.
 func (l *recordLog) checkCaps(a addition, size int64) error {
-	n, all := int64(len(a.owners)), l.totals
+	n, all := int64(len(a.owners)), l.Totals
 	if l.computers != nil {
-		all = l.computers.of(a.computer)
+		all = l.computers.Of(a.computer)
 	}
-	if !below(plus(all, n*size, n), l.caps.all) {
+	if !below(format.Plus(all, n*size, n), l.caps.all) {
 		return fmt.Errorf("the total of all owners: %w", storage.ErrFull)
 	}
 	for _, o := range a.owners {
@@ -199,7 +200,7 @@ func (l *recordLog) checkCaps(a addition, size int64) error {
 		if err != nil {
 			return err
 		}
-		if !below(plus(t, size, 1), l.caps.owner) {
+		if !below(format.Plus(t, size, 1), l.caps.owner) {
 			return fmt.Errorf("the total of one owner: %w", storage.ErrFull)
 		}
 	}
@@ -235,16 +236,16 @@ func (s *Store) add(ctx context.Context, t *task) error {
 
 // expiredCopy is a copy that was removed after its expiry.
 type expiredCopy struct {
-	owner         owner
+	owner         format.Owner
 	sequence      uint64
 	expiresMillis int64 // the store's age at the expiry
-	share         share
+	share         format.Share
 }
 
 // listIfExpired is called for each copy that is removed.
-func (l *recordLog) listIfExpired(key []byte, r record, o owner, e entry) {
-	if l.store.opts.ListExpired && e.share&isExtra == 0 && l.expired(key, r) {
-		l.expiredCopies = append(l.expiredCopies, expiredCopy{o, sequenceOf(key), r.expiresMillis, e.share})
+func (l *recordLog) listIfExpired(key []byte, r format.Record, o format.Owner, e format.Entry) {
+	if l.store.opts.ListExpired && e.Share&format.IsExtra == 0 && l.expired(key, r) {
+		l.expiredCopies = append(l.expiredCopies, expiredCopy{o, format.SequenceOf(key), r.ExpiresMillis, e.Share})
 	}
 }
 
@@ -256,9 +257,9 @@ func (l *recordLog) dropExpiredCopies(sequences []uint64) {
 // appendExpiredCopies appends what the transaction has listed. now is the wall-clock time at l.age.
 func (l *recordLog) appendExpiredCopies(all []storage.ExpiredCopy, now time.Time) []storage.ExpiredCopy {
 	for _, c := range l.expiredCopies {
-		e := storage.ExpiredCopy{Name: storage.Name(c.owner), Delivery: !l.layout.indexed(), At: now.Add(l.timeUntil(c.expiresMillis))}
+		e := storage.ExpiredCopy{Name: storage.Name(c.owner), Delivery: !l.layout.Indexed(), At: now.Add(l.timeUntil(c.expiresMillis))}
 		if !e.Delivery {
-			e.Position, e.Shortened, e.Known = c.sequence, c.share&isShortened != 0, c.share&toNewOwner == 0
+			e.Position, e.Shortened, e.Known = c.sequence, c.share&format.IsShortened != 0, c.share&format.ToNewOwner == 0
 		}
 		all = append(all, e)
 	}
@@ -284,14 +285,14 @@ func (t *txn) writeExpiredCopies() error {
 
 // putExpiredCopies gives the rows random keys, because a compaction or a restore sets back the number of the transaction.
 func (t *txn) putExpiredCopies(all []storage.ExpiredCopy) error {
-	rows := rowsOf(t.tx)
+	rows := format.RowsOf(t.tx)
 	for some := range slices.Chunk(all, expiredPerRow) {
 		var value []byte
 		for _, c := range some {
 			value = storage.AppendExpired(value, c)
 		}
 		key := fmt.Appendf(nil, "%s%012x/%.16s", storage.ExpiredRows, t.mail.age.Milliseconds(), rand.Text())
-		if err := rows.Put(key, encodeRow(key, value)); err != nil {
+		if err := rows.Put(key, format.EncodeRow(key, value)); err != nil {
 			return err
 		}
 	}

@@ -106,8 +106,8 @@ func TestShortenedMailIsCheckedAndSalvaged(t *testing.T) {
 	_, err = Salvage(t.Context(), s.path, s.path+".new", s.opts, func(line string) { t.Error("lost:", line) })
 	must(t, err)
 	s = mustOpen(t, s.path+".new", s.opts)
-	if _, damaged, err := s.Check(t.Context(), func(int64) {}); len(damaged) > 0 || err != nil {
-		t.Errorf("Check = %q, %v", damaged, err)
+	if _, damaged := mustCheck(t, s); len(damaged) > 0 {
+		t.Errorf("Check = %q", damaged)
 	}
 	var shortened bool
 	for m, err := range s.Mailbox().List(t.Context(), "ann", "") {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
@@ -36,14 +37,14 @@ func (s *Store) Figures(ctx context.Context) (f storage.Figures, err error) {
 func (s *Store) oldestMail() (received time.Time, err error) {
 	err = s.view(func(tx *layered.Tx) error {
 		l := s.mailLog(tx, 0)
-		for key := sequenceKey(0); ; {
-			var r record
+		for key := format.SequenceKey(0); ; {
+			var r format.Record
 			var ok bool
 			key, r, ok, err = l.next(l.all(), key)
 			if ok {
-				received = time.UnixMilli(r.receivedMillis).UTC()
+				received = time.UnixMilli(r.ReceivedMillis).UTC()
 			}
-			if ok || key == nil || !errors.Is(err, errDamaged) {
+			if ok || key == nil || !errors.Is(err, storage.ErrDamaged) {
 				return err
 			}
 		}
@@ -67,10 +68,10 @@ func (m *Mailbox) Ready(context.Context) error {
 		if err := l.loadState(tx); err != nil {
 			return err
 		}
-		l.records.Get(sequenceKey(l.records.Sequence() + 1)) // the page for the next deposit may be damaged
+		l.records.Get(format.SequenceKey(l.records.Sequence() + 1)) // the page for the next deposit may be damaged
 		var full error
 		switch newOwners := m.store.shares.Load().newOwners; {
-		case !hasSpace(l.totals, l.caps.all):
+		case !hasSpace(l.Totals, l.caps.all):
 			full = storage.ErrFull
 		case !hasSpace(newOwners, m.store.opts.Shares.NewOwners):
 			full = storage.ErrFullForNewOwners
@@ -88,7 +89,7 @@ func (m *Mailbox) Ready(context.Context) error {
 
 // hasSpace reports whether a small deposit is below a cap or a share.
 func hasSpace(t, max storage.Totals) bool {
-	return within(plus(t, min(smallDepositBytes, max.Bytes/16), 1), max)
+	return within(format.Plus(t, min(smallDepositBytes, max.Bytes/16), 1), max)
 }
 
 // Usage returns how much mail the store holds, and how much of it counts towards each share.
@@ -99,13 +100,13 @@ func (m *Mailbox) Usage(context.Context) (u storage.Usage, err error) {
 			return err
 		}
 		shares := m.store.shares.Load()
-		u = storage.Usage{All: l.totals, Onion: shares.onion, NewOwners: shares.newOwners}
+		u = storage.Usage{All: l.Totals, Onion: shares.onion, NewOwners: shares.newOwners}
 		for _, t := range shares.sources {
 			if t.Bytes > u.LargestSource.Bytes {
 				u.LargestSource = t
 			}
 		}
-		u.KnownOwners, err = knownOwners{owners: treeOf(tx, ownerBucket), age: m.store.age.Age()}.count()
+		u.KnownOwners, err = knownOwners{owners: format.TreeOf(tx, format.OwnerBucket), age: m.store.age.Age()}.count()
 		return err
 	})
 	return u, err
@@ -116,7 +117,7 @@ func (s *Store) Totals(context.Context) (t storage.Totals, err error) {
 	err = s.view(func(tx *layered.Tx) error {
 		l := s.mailLog(tx, 0)
 		err := l.loadState(tx)
-		t = l.totals
+		t = l.Totals
 		return err
 	})
 	return t, err

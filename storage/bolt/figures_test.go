@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/clock"
 )
 
@@ -76,10 +77,10 @@ func testTheNumberOfMailboxesIsKeptOverARestart(t *testing.T, o Options) {
 
 // damageFirstEntry gives the first entry of the index a wrong length.
 func damageFirstEntry(tx *bbolt.Tx) error {
-	index := tx.Bucket(mailIndexBucket)
+	index := tx.Bucket(format.MailIndexBucket)
 	c := index.Cursor()
 	for k, _ := c.First(); k != nil; k, _ = c.Next() {
-		if _, totals := mailLayout.totalsOwner(k); !totals {
+		if _, totals := format.MailLayout.TotalsOwner(k); !totals {
 			return index.Put(k, []byte{1})
 		}
 	}
@@ -113,7 +114,7 @@ func TestFiguresDoNotReadTheIndexOfTheMail(t *testing.T) {
 		names = append(names, fmt.Sprint(i))
 	}
 	s.mustAdd(t, []byte("mail"), names...)
-	if n := zeroPages(t, s, mailLayout.ownerTotalsKey(ownerOf("7"))); n == 0 {
+	if n := zeroPages(t, s, format.MailLayout.OwnerTotalsKey(format.OwnerOf("7"))); n == 0 {
 		t.Fatal("no page was damaged")
 	}
 	if f, err := s.Figures(t.Context()); err != nil || f.Mailboxes != mailboxes || f.Damaged != 0 {

@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/internal/ids"
@@ -33,7 +34,7 @@ func newFixture(t *testing.T, path string, o Options) *Store {
 		t.Fatal(err)
 	}
 	err = updateHead(db, func(tx *layered.Tx) error {
-		return tx.Bucket(headBucket).Put(secretKey, bytes.Repeat([]byte("s"), ids.SecretBytes))
+		return tx.Bucket(format.HeadBucket).Put(format.SecretKey, bytes.Repeat([]byte("s"), ids.SecretBytes))
 	})
 	if err != nil || db.Close() != nil {
 		t.Fatal(err)
@@ -82,12 +83,12 @@ func fillFixture(t *testing.T, s *Store) {
 			t.Fatal(err)
 		}
 		id = id[:16] + strings.Repeat(fmt.Sprint(i), 16) // instead of random digits
-		err = s.Hooks().Of(storage.Computer{1}).Add(t.Context(), storage.Delivery{ID: id, Hook: storage.Hook(ownerOf("hook")), Received: received, Sealed: sealed})
+		err = s.Hooks().Of(storage.Computer{1}).Add(t.Context(), storage.Delivery{ID: id, Hook: storage.Hook(format.OwnerOf("hook")), Received: received, Sealed: sealed})
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := s.Hooks().Of(storage.Computer{1}).Register(t.Context(), []storage.Hook{storage.Hook(ownerOf("hook"))}); err != nil {
+	if err := s.Hooks().Of(storage.Computer{1}).Register(t.Context(), []storage.Hook{storage.Hook(format.OwnerOf("hook"))}); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Challenges().Issue(t.Context(), "kept"); err != nil {
@@ -113,7 +114,7 @@ func writeCopiedFixture(t *testing.T, path string) {
 	t.Helper()
 	s := newFixture(t, path, OptionsWithoutLog(smallOptions()))
 	err := s.Transfer().Copy(t.Context(), otherStore(), []storage.ReadEnvelope{{
-		Position: 5, Copies: []storage.KeptCopy{{Owner: storage.Name(ownerOf("ann"))}}, Received: createdAt(), Left: time.Minute,
+		Position: 5, Copies: []storage.KeptCopy{{Owner: storage.Name(format.OwnerOf("ann"))}}, Received: createdAt(), Left: time.Minute,
 		Content: []byte("copied"),
 	}})
 	if err = errors.Join(err, s.Close()); err != nil {
@@ -132,20 +133,20 @@ func TestFormatHasAFixture(t *testing.T) {
 	copied := filepath.Join(t.TempDir(), "holdmail.db")
 	writeCopiedFixture(t, copied)
 	for _, tt := range []struct{ name, path string }{
-		{fmt.Sprintf("version%d-copied.db.gz", schemaVersion), copied},
-		{fmt.Sprintf("version%d-closed.db.gz", schemaVersion), closed},
-		{fmt.Sprintf("version%d-crashed.db.gz", schemaVersion), crashed},
+		{fmt.Sprintf("version%d-copied.db.gz", format.Version), copied},
+		{fmt.Sprintf("version%d-closed.db.gz", format.Version), closed},
+		{fmt.Sprintf("version%d-crashed.db.gz", format.Version), crashed},
 	} {
 		if _, err := os.Stat(filepath.Join("testdata", tt.name)); err != nil {
 			if os.Getenv("HOLDMAIL_WRITE_FIXTURES") == "" {
-				t.Fatalf("version %d of the file has no fixture: run this test with HOLDMAIL_WRITE_FIXTURES=1, and add a test that opens it: %v", schemaVersion, err)
+				t.Fatalf("version %d of the file has no fixture: run this test with HOLDMAIL_WRITE_FIXTURES=1, and add a test that opens it: %v", format.Version, err)
 			}
 			pack(t, tt.path, tt.name)
 		}
 		got, want := content(t, tt.path), content(t, unpack(t, tt.name, t.TempDir()))
 		if !slices.Equal(got, want) {
 			t.Errorf("the content of a store is no longer that of version %d (%s): increase schemaVersion, and keep reading the old version\ngot:\n%s\nwant:\n%s",
-				schemaVersion, tt.name, strings.Join(got, "\n"), strings.Join(want, "\n"))
+				format.Version, tt.name, strings.Join(got, "\n"), strings.Join(want, "\n"))
 		}
 	}
 }
@@ -156,7 +157,7 @@ func TestAnOrderlyStopLeavesTheFormatWithoutALog(t *testing.T) {
 	writeFixture(t, path, smallOptions())
 	isCommitNumber := func(line string) bool { return strings.HasPrefix(line, `holdmail/"closed"`) }
 	got := slices.DeleteFunc(content(t, path), isCommitNumber)
-	want := slices.DeleteFunc(content(t, unpack(t, fmt.Sprintf("version%d-closed.db.gz", schemaVersion), t.TempDir())), isCommitNumber)
+	want := slices.DeleteFunc(content(t, unpack(t, fmt.Sprintf("version%d-closed.db.gz", format.Version), t.TempDir())), isCommitNumber)
 	if !slices.Equal(got, want) {
 		t.Errorf("the file has\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
@@ -204,7 +205,7 @@ func contentOf(t testing.TB, db *bbolt.DB) (lines []string) {
 			if v == nil {
 				return walk(fmt.Sprintf("%s/%q", at, k), b.Bucket(k))
 			}
-			lines = append(lines, fmt.Sprintf("%s/%q = %x %d %x", at, k, v[:min(len(v), 100)], len(v), checksum(v)))
+			lines = append(lines, fmt.Sprintf("%s/%q = %x %d %x", at, k, v[:min(len(v), 100)], len(v), format.Checksum(v)))
 			return nil
 		})
 	}

@@ -5,6 +5,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
 
@@ -48,7 +49,7 @@ func (w *writer) repairFreeListHead() error {
 	if err != nil || head == w.freeList {
 		return err
 	}
-	w.store.damaged("the list of free pages, which is now repaired", errDamaged)
+	w.store.damaged("the list of free pages, which is now repaired", storage.ErrDamaged)
 	if _, err := w.space.File().WriteAt(w.freeList[:], w.freeList.Offset()); err != nil {
 		return fmt.Errorf("repairing the list of free pages: %w", err)
 	}

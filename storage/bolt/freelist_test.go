@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/filelock"
@@ -147,7 +148,7 @@ func testDamagedPageDoesNotStopTheChangeOfTheFreeList(t *testing.T, o Options) {
 	s.mustAdd(t, make([]byte, 10_000), "cid")
 	s.mustAdd(t, []byte("hello"), "ann")
 	must(t, s.view(func(tx *layered.Tx) error {
-		body := tx.Bucket(logBucket).Bucket(bodyKey(sequenceKey(1))).Root()
+		body := tx.Bucket(format.LogBucket).Bucket(format.BodyKey(format.SequenceKey(1))).Root()
 		_, err := s.writer.space.File().WriteAt(bytes.Repeat([]byte{0xff}, pageBytes), int64(body)*pageBytes)
 		return err
 	}))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/internal/ids"
 )
@@ -27,9 +28,9 @@ func (h *Hooks) ofOtherComputer(tx *layered.Tx) func(record []byte) bool {
 		return nil
 	}
 	return func(record []byte) bool {
-		of := computerIn(record)
+		of := format.ComputerIn(record)
 		if of == (storage.Computer{}) {
-			of = firstComputer(tx)
+			of = format.FirstComputer(tx)
 		}
 		return of != *h.computer
 	}
@@ -37,7 +38,7 @@ func (h *Hooks) ofOtherComputer(tx *layered.Tx) func(record []byte) bool {
 
 // has reports whether there is a delivery that does not belong to another home computer.
 func (h *Hooks) has(tx *layered.Tx, key []byte) bool {
-	record, lacks := treeOf(tx, hookLogBucket).Get(key), h.ofOtherComputer(tx)
+	record, lacks := format.TreeOf(tx, format.HookLogBucket).Get(key), h.ofOtherComputer(tx)
 	return record != nil && (lacks == nil || !lacks(record))
 }
 
@@ -69,7 +70,7 @@ func (h *Hooks) Add(ctx context.Context, d storage.Delivery) error {
 	if h.computer != nil {
 		d.Computer = *h.computer
 	}
-	a := addition{owners: []owner{owner(d.Hook)}, computer: d.Computer, received: d.Received, body: d.Sealed, checksum: checksum(d.Sealed)}
+	a := addition{owners: []format.Owner{format.Owner(d.Hook)}, computer: d.Computer, received: d.Received, body: d.Sealed, checksum: format.Checksum(d.Sealed)}
 	err := h.store.add(ctx, &task{
 		bytes: len(d.Sealed),
 		pages: depositPages(len(d.Sealed), 1),
@@ -134,19 +135,19 @@ func (h *Hooks) List(ctx context.Context, after string) iter.Seq2[storage.Stored
 			l := h.store.hookLog(tx, h.store.age.Age())
 			in := l.all()
 			in.skip = h.ofOtherComputer(tx)
-			var r record
+			var r format.Record
 			if key, r, ok, err = l.nextUnexpired(in, key, last); !ok {
 				return d, false, err
 			}
-			if r.computer == (storage.Computer{}) {
-				r.computer = firstComputer(tx)
+			if r.Computer == (storage.Computer{}) {
+				r.Computer = format.FirstComputer(tx)
 			}
 			return storage.StoredDelivery{
 				ID:       ids.Delivery(key).String(),
-				Computer: r.computer,
-				Hook:     storage.Hook(r.owner),
-				Received: time.UnixMilli(r.receivedMillis).UTC(),
-				Size:     int64(r.size),
+				Computer: r.Computer,
+				Hook:     storage.Hook(r.Owner),
+				Received: time.UnixMilli(r.ReceivedMillis).UTC(),
+				Size:     int64(r.Size),
 				Left:     l.timeLeft(key, r),
 			}, true, nil
 		})
@@ -170,7 +171,7 @@ func (h *Hooks) Sealed(_ context.Context, id string) (sealed []byte, err error) 
 		sealed, err = l.body(key[:], r)
 		return err
 	})
-	if errors.Is(err, errDamaged) {
+	if errors.Is(err, storage.ErrDamaged) {
 		h.store.damaged("delivery "+id, err)
 	}
 	if err != nil {
@@ -184,9 +185,9 @@ func (h *Hooks) Totals(context.Context) (t storage.HookTotals, err error) {
 	err = h.store.view(func(tx *layered.Tx) error {
 		l := h.store.hookLog(tx, 0)
 		err := l.loadState(tx)
-		t = hookTotals(l.totals)
+		t = hookTotals(l.Totals)
 		if h.computer != nil && err == nil {
-			t = hookTotals(l.computers.of(*h.computer))
+			t = hookTotals(l.computers.Of(*h.computer))
 		}
 		return err
 	})
@@ -210,7 +211,7 @@ func hookTotals(t storage.Totals) storage.HookTotals {
 }
 
 func (s *Store) recountHooks(tx *layered.Tx) (storage.Totals, error) {
-	if err := treeOf(tx, registrationBucket).ForEach(checkRegistration); err != nil {
+	if err := format.TreeOf(tx, format.RegistrationBucket).ForEach(format.CheckRegistration); err != nil {
 		return storage.Totals{}, err
 	}
 	l := s.hookLog(tx, 0)

@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/internal/ids"
 	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 )
@@ -18,13 +19,13 @@ import (
 func TestStoreWithoutWebhooksHasNoPagesForThem(t *testing.T) {
 	s := mustOpen(t, newStoreFile(t, true), smallOptions())
 	err := s.db.View(func(tx *bbolt.Tx) error {
-		for _, name := range [][]byte{hookLogBucket, registrationBucket} {
+		for _, name := range [][]byte{format.HookLogBucket, format.RegistrationBucket} {
 			b := tx.Bucket(name).Stats()
 			if pages := b.BranchPageN + b.LeafPageN + b.BranchOverflowN + b.LeafOverflowN; pages != 0 || b.InlineBucketN != 1 {
 				t.Errorf("the bucket %q has %d pages", name, pages)
 			}
 		}
-		if tx.Bucket(headBucket).Get(hookTotalsKey) != nil {
+		if tx.Bucket(format.HeadBucket).Get(format.HookTotalsKey) != nil {
 			t.Error("the file has totals of deliveries")
 		}
 		return nil
@@ -40,7 +41,7 @@ func TestCallsThatChangeNothingDoNotWrite(t *testing.T) {
 
 func testCallsThatChangeNothingDoNotWrite(t *testing.T, o Options) {
 	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
-	a, b := storage.Hook(ownerOf("a")), storage.Hook(ownerOf("b"))
+	a, b := storage.Hook(format.OwnerOf("a")), storage.Hook(format.OwnerOf("b"))
 	if err := s.Hooks().Register(t.Context(), []storage.Hook{a, b}); err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +78,7 @@ func TestRemovedDeliveriesFreeAllPages(t *testing.T) {
 	}
 	s.commitOverlay(t)
 	err := s.db.View(func(tx *bbolt.Tx) error {
-		if n := tx.Bucket(hookLogBucket).Stats().KeyN; n != 0 {
+		if n := tx.Bucket(format.HookLogBucket).Stats().KeyN; n != 0 {
 			t.Errorf("%d keys are left", n)
 		}
 		return nil
@@ -175,27 +176,35 @@ func testHooksAreReadOnlyAfterAFailedWrite(t *testing.T, o Options) {
 
 func TestRecountFindsDamagedDeliveries(t *testing.T) {
 	inTree := func(fn func(*bbolt.Bucket, ids.Delivery) error) func(*bbolt.Tx, ids.Delivery) error {
-		return func(tx *bbolt.Tx, id ids.Delivery) error { return fn(tx.Bucket(hookLogBucket), id) }
+		return func(tx *bbolt.Tx, id ids.Delivery) error { return fn(tx.Bucket(format.HookLogBucket), id) }
 	}
 	for _, tt := range []struct {
 		name   string
 		damage func(*bbolt.Tx, ids.Delivery) error
 	}{
-		{"totals of the log are missing", func(tx *bbolt.Tx, _ ids.Delivery) error { return tx.Bucket(headBucket).Delete(hookTotalsKey) }},
-		{"a registered hook is invalid", func(tx *bbolt.Tx, _ ids.Delivery) error { return tx.Bucket(registrationBucket).Put([]byte("x"), nil) }},
+		{"totals of the log are missing", func(tx *bbolt.Tx, _ ids.Delivery) error {
+			return tx.Bucket(format.HeadBucket).Delete(format.HookTotalsKey)
+		}},
+		{"a registered hook is invalid", func(tx *bbolt.Tx, _ ids.Delivery) error {
+			return tx.Bucket(format.RegistrationBucket).Put([]byte("x"), nil)
+		}},
 		{"totals of a hook are missing", inTree(func(b *bbolt.Bucket, _ ids.Delivery) error {
-			return b.Delete(hookLayout.ownerTotalsKey(ownerOf("hook")))
+			return b.Delete(format.HookLayout.OwnerTotalsKey(format.OwnerOf("hook")))
 		})},
 		{"totals of a hook without deliveries", inTree(func(b *bbolt.Bucket, _ ids.Delivery) error {
-			return b.Put(hookLayout.ownerTotalsKey(ownerOf("other")), encodeTotals(storage.Totals{Bytes: 1, Messages: 1}))
+			return b.Put(format.HookLayout.OwnerTotalsKey(format.OwnerOf("other")), format.EncodeTotals(storage.Totals{Bytes: 1, Messages: 1}))
 		})},
 		{"a record is missing", inTree(func(b *bbolt.Bucket, id ids.Delivery) error { return b.Delete(id[:]) })},
 		{"a record is too short", inTree(func(b *bbolt.Bucket, id ids.Delivery) error { return b.Put(id[:], []byte("short")) })},
-		{"a body is missing", inTree(func(b *bbolt.Bucket, id ids.Delivery) error { return b.DeleteBucket(bodyKey(id[:])) })},
-		{"the first piece is missing", inTree(func(b *bbolt.Bucket, id ids.Delivery) error { return b.Bucket(bodyKey(id[:])).Delete(pieceKey(0)) })},
-		{"the last piece is missing", inTree(func(b *bbolt.Bucket, id ids.Delivery) error { return b.Bucket(bodyKey(id[:])).Delete(pieceKey(3)) })},
+		{"a body is missing", inTree(func(b *bbolt.Bucket, id ids.Delivery) error { return b.DeleteBucket(format.BodyKey(id[:])) })},
+		{"the first piece is missing", inTree(func(b *bbolt.Bucket, id ids.Delivery) error {
+			return b.Bucket(format.BodyKey(id[:])).Delete(format.PieceKey(0))
+		})},
+		{"the last piece is missing", inTree(func(b *bbolt.Bucket, id ids.Delivery) error {
+			return b.Bucket(format.BodyKey(id[:])).Delete(format.PieceKey(3))
+		})},
 		{"a piece has other bytes", inTree(func(b *bbolt.Bucket, id ids.Delivery) error {
-			return b.Bucket(bodyKey(id[:])).Put(pieceKey(1), bytes.Repeat([]byte{1}, pieceBytes))
+			return b.Bucket(format.BodyKey(id[:])).Put(format.PieceKey(1), bytes.Repeat([]byte{1}, format.PieceBytes))
 		})},
 		{"an id is newer than the last one", inTree(func(b *bbolt.Bucket, _ ids.Delivery) error { return b.SetSequence(0) })},
 		{"a key is too short", inTree(func(b *bbolt.Bucket, _ ids.Delivery) error { return b.Put([]byte("short"), []byte("x")) })},
@@ -208,11 +217,11 @@ func TestRecountFindsDamagedDeliveries(t *testing.T) {
 				t.Fatal(err)
 			}
 			s.changePages(t, func(tx *bbolt.Tx) error { return tt.damage(tx, id) })
-			if _, err := s.Recount(t.Context()); !errors.Is(err, errDamaged) {
-				t.Errorf("Store.Recount: %v; want %v", err, errDamaged)
+			if _, err := s.Recount(t.Context()); !errors.Is(err, storage.ErrDamaged) {
+				t.Errorf("Store.Recount: %v; want %v", err, storage.ErrDamaged)
 			}
-			if _, err := s.Hooks().Recount(t.Context()); !errors.Is(err, errDamaged) {
-				t.Errorf("Hooks.Recount: %v; want %v", err, errDamaged)
+			if _, err := s.Hooks().Recount(t.Context()); !errors.Is(err, storage.ErrDamaged) {
+				t.Errorf("Hooks.Recount: %v; want %v", err, storage.ErrDamaged)
 			}
 		})
 	}

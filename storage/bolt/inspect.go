@@ -2,7 +2,6 @@ package bolt
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,6 +10,8 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
@@ -22,7 +23,7 @@ import (
 func Inspect(ctx context.Context, path string) error {
 	err := inspect(ctx, path, slog.New(slog.DiscardHandler))
 	if err == nil {
-		err = viewClosed(path, lockTimeout, checkHead)
+		err = viewClosed(path, lockTimeout, format.CheckHead)
 	}
 	if err != nil {
 		return fmt.Errorf("opening the store %s: %w", path, explainRefusal(ctx, path, err))
@@ -74,28 +75,28 @@ func inspectPages(ctx context.Context, f *pages.File, size int64) error {
 	if err != nil {
 		return err
 	}
-	version, err := parseVersion(string(head(schemaKey)))
+	version, err := format.ParseVersion(string(head(format.SchemaKey)))
 	if err != nil {
 		return err
 	}
-	if size > trustedBytes && closedBy(head(closedKey)) == last.Commit {
+	if size > trustedBytes && format.ClosedBy(head(format.ClosedKey)) == last.Commit {
 		return f.VerifyFree(last)
 	}
-	if log, err := (bucketPath{redoBucket}).read(f, last.Root); err == nil { // a bad sector in it costs only its record
+	if log, err := (format.Path{format.RedoBucket}).Read(f, last.Root); err == nil { // a bad sector in it costs only its record
 		f.SkipValue(log)
 	}
 	if err := f.Verify(ctx, last, func(err error) error { return err }); err != nil {
 		return err
 	}
-	for _, p := range trees(version) {
-		if _, err := p.read(f, last.Root); err != nil {
+	for _, p := range format.Trees(version) {
+		if _, err := p.Read(f, last.Root); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// inspectTop returns the last state of a complete file, and a function that returns values of its headBucket.
+// inspectTop returns the last state of a complete file, and a function that returns values of its format.HeadBucket.
 func inspectTop(f *pages.File) (last pages.State, head func(key []byte) []byte, err error) {
 	if last, err = guard.LastState(f); err != nil {
 		return last, nil, err
@@ -103,29 +104,17 @@ func inspectTop(f *pages.File) (last pages.State, head func(key []byte) []byte, 
 	if err := f.Complete(last); err != nil {
 		return last, nil, err
 	}
-	found, ok, _, err := f.Find(last.Root, headBucket)
+	found, ok, _, err := f.Find(last.Root, format.HeadBucket)
 	if err != nil {
 		return last, nil, err
 	}
 	if !ok || found.Bucket == nil {
-		return last, nil, errNoHead
+		return last, nil, format.ErrNoHead
 	}
 	return last, func(key []byte) []byte {
 		e, _, _, _ := f.Find(*found.Bucket, key) // Verify finds the damage, if there is any
 		return e.Value
 	}, nil
-}
-
-// closedBy returns the number of the commit that closed the file in order, or 0.
-func closedBy(closed []byte) uint64 {
-	if len(closed) != 8 {
-		return 0
-	}
-	return binary.BigEndian.Uint64(closed)
-}
-
-func closedInOrder(tx *layered.Tx) bool {
-	return closedBy(tx.Bucket(headBucket).Get(closedKey)) == uint64(tx.ID())
 }
 
 // openToInspect is like openReadOnly, and also returns the file of db and its size. The size is that under the lock, because
@@ -153,7 +142,7 @@ func openReadOnly(path string) (*bbolt.DB, error) {
 	return openLocked(path, o)
 }
 
-var errEmpty = fmt.Errorf("the file is empty: %w", errDamaged)
+var errEmpty = fmt.Errorf("the file is empty: %w", storage.ErrDamaged)
 
 func fileSize(path string) (int64, error) {
 	st, err := os.Stat(path)

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/storagetest"
 )
@@ -48,7 +49,7 @@ func (s *timedStore) write(bytes int) time.Duration {
 			s.last = t
 			t.tx.OnDurable(func() { time.Sleep(s.takes) })
 		}
-		return t.tx.Bucket(headBucket).Put(clockKey, s.age.Save())
+		return t.tx.Bucket(format.HeadBucket).Put(format.ClockKey, s.age.Save())
 	}})
 	if err != nil {
 		s.t.Error(err)

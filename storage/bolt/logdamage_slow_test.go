@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
@@ -94,7 +95,7 @@ func TestDamageInTheLogOfACrashedFileCostsOneRecordAtMostAndIsReported(t *testin
 		got := servedBy(t, s)
 		got.wantBut(t, "Open", w.now(), mayLack)
 		servedBy(t, openUnverified(t, to, w.options)).want(t, "Salvage", got)
-		isReported := []bool{s.view(checkNothingLost) != nil, len(damageIn(t, s)) > 0, errors.Is(errCopy, storage.ErrDamaged), len(lost) > 0}
+		isReported := []bool{s.view(format.CheckNothingLost) != nil, len(damageIn(t, s)) > 0, errors.Is(errCopy, storage.ErrDamaged), len(lost) > 0}
 		if lacks := len(got.changedKeys(w.now())) > 0; slices.Contains(isReported, !isReported[0]) || lacks && !isReported[0] {
 			t.Errorf("mail is missing: %v; the head, Verify, CopyFile and Salvage report damage: %v", lacks, isReported)
 		}
@@ -119,8 +120,8 @@ func TestDamageInTheLogOfARunningStoreCostsNothing(t *testing.T) {
 			t.Error("a record is damaged, and Verify reports nothing")
 		}
 		s := mustOpen(t, writeStore(t, w.crash()), w.options)
-		if servedBy(t, s).want(t, "a kill after the check", w.now()); s.view(checkNothingLost) != nil {
-			t.Errorf("a kill after the check: got %v, want no loss", s.view(checkNothingLost))
+		if servedBy(t, s).want(t, "a kill after the check", w.now()); s.view(format.CheckNothingLost) != nil {
+			t.Errorf("a kill after the check: got %v, want no loss", s.view(format.CheckNothingLost))
 		}
 		w.do(w.add("later", 100, "ann"))
 		must(t, w.Close())
@@ -219,7 +220,7 @@ func (w *workload) wantUsable(earlier []served, affected []string) {
 	must(t, w.view(func(tx *layered.Tx) error {
 		for _, l := range []recordLog{w.mailLog(tx, 0), w.hookLog(tx, 0)} {
 			if key, _, ok, err := l.next(l.all(), []byte{0}); ok || err != nil {
-				t.Errorf("after the expiry: %s still has the record %x, %v", l.layout.records, key, err)
+				t.Errorf("after the expiry: %s still has the record %x, %v", l.layout.Records, key, err)
 			}
 		}
 		return nil
@@ -237,8 +238,8 @@ func (w *workload) wantLossReported() {
 	} {
 		next()
 		_, errCopy := w.Copy(t.Context(), noProgress)
-		if !errors.Is(w.view(checkNothingLost), storage.ErrDamaged) || !errors.Is(errCopy, storage.ErrDamaged) || len(damageIn(t, w.Store)) == 0 {
-			t.Errorf("the head = %v, Copy = %v, Verify = %q; want damage from each", w.view(checkNothingLost), errCopy, damageIn(t, w.Store))
+		if !errors.Is(w.view(format.CheckNothingLost), storage.ErrDamaged) || !errors.Is(errCopy, storage.ErrDamaged) || len(damageIn(t, w.Store)) == 0 {
+			t.Errorf("the head = %v, Copy = %v, Verify = %q; want damage from each", w.view(format.CheckNothingLost), errCopy, damageIn(t, w.Store))
 		}
 	}
 	must(t, w.Close())

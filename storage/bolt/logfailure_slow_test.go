@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 )
 
@@ -92,8 +93,8 @@ func (w *workload) wantOutcome(err error) {
 		return exists
 	}
 	atOnce := servedBy(t, killed)
-	if want("a kill", atOnce); killed.view(checkNothingLost) != nil {
-		t.Errorf("a kill: %v", killed.view(checkNothingLost))
+	if want("a kill", atOnce); killed.view(format.CheckNothingLost) != nil {
+		t.Errorf("a kill: %v", killed.view(format.CheckNothingLost))
 	}
 	for errors.Is(w.CheckWriting(t.Context()), storage.ErrReopening) {
 	}

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
+
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 )
 
 // A record of the redo log has only the keys that it has changed. Those behind a lost one may therefore bring back a part
@@ -12,7 +14,7 @@ import (
 
 // mendAfterLoss makes the records and the index agree, if the log has ever lost a record. The totals are left to Salvage.
 func (s *Store) mendAfterLoss(ctx context.Context) error {
-	if !errors.Is(s.viewNow(checkNothingLost), errLostChanges) {
+	if !errors.Is(s.viewNow(format.CheckNothingLost), format.ErrLostChanges) {
 		return nil
 	}
 	return s.writer.do(ctx, &task{work: func(t *txn) error {
@@ -27,7 +29,7 @@ func (l *recordLog) mendRecords() error {
 		if next == nil {
 			return l.saveState(l.records.Tx()) // the writer skips a transaction that has changed no key
 		}
-		if key = bytes.Clone(next); !ok || r.checkHead(key) != nil {
+		if key = bytes.Clone(next); !ok || r.CheckHead(key) != nil {
 			continue
 		}
 		if err := l.mendRecord(key, r); err != nil {
@@ -37,36 +39,36 @@ func (l *recordLog) mendRecords() error {
 }
 
 // mendRecord lets expiry find a record, and gives it as many copies as the index has.
-func (l *recordLog) mendRecord(key []byte, r record) error {
-	if expiry := expiryKey(r.expiresMillis, key); !r.indexed {
-		l.removedUpTo = min(l.removedUpTo, sequenceOf(key)-1)
+func (l *recordLog) mendRecord(key []byte, r format.Record) error {
+	if expiry := format.ExpiryKey(r.ExpiresMillis, key); !r.Indexed {
+		l.RemovedUpTo = min(l.RemovedUpTo, format.SequenceOf(key)-1)
 	} else if l.records.Get(expiry) == nil {
 		if err := l.records.Put(expiry, nil); err != nil {
 			return err
 		}
 	}
-	if !r.shared {
+	if !r.Shared {
 		return nil
 	}
 	owners, _ := l.copyOwners(key, r) // without its body it has none, and expiry removes it
-	if len(owners) == 0 || len(owners) == int(r.copies) {
+	if len(owners) == 0 || len(owners) == int(r.Copies) {
 		return nil
 	}
-	r.copies = uint32(len(owners))
-	return l.records.Put(key, r.encode())
+	r.Copies = uint32(len(owners))
+	return l.records.Put(key, r.Encode())
 }
 
 // dropStrayEntries removes the entries of the index whose records are gone.
 func (l *recordLog) dropStrayEntries() error {
-	stray := map[string]entry{}
+	stray := map[string]format.Entry{}
 	err := l.owners.ForEach(func(k, v []byte) (err error) {
-		if _, isTotals := l.layout.totalsOwner(k); !isTotals && l.records.Get(k[len(owner{}):]) == nil {
-			stray[string(k)], err = decodeEntry(v)
+		if _, isTotals := l.layout.TotalsOwner(k); !isTotals && l.records.Get(k[len(format.Owner{}):]) == nil {
+			stray[string(k)], err = format.DecodeEntry(v)
 		}
 		return err
 	})
 	for k, e := range stray {
-		l.shares.count(owner([]byte(k)), e.share, -int64(e.size), -1)
+		l.shares.count(format.Owner([]byte(k)), e.Share, -int64(e.Size), -1)
 		err = errors.Join(err, l.owners.Delete([]byte(k)))
 	}
 	return err

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 	"github.com/holdmail/holdmail/storage/clock"
@@ -40,7 +41,7 @@ func labelOf(body []byte, err error) string {
 		return unreadable
 	}
 	label, _, _ := bytes.Cut(body, []byte(":"))
-	return fmt.Sprintf("%s:%x", label, checksum(body))
+	return fmt.Sprintf("%s:%x", label, format.Checksum(body))
 }
 
 // readServed returns what it can read, and the errors of the rest.
@@ -256,7 +257,7 @@ func (w *workload) everyChange() []func() error {
 		w.setRow("x1", "first"),
 		deliver("first", 3000),
 		func() error {
-			return w.Hooks().Of(storage.Computer{1}).Register(ctx, []storage.Hook{storage.Hook(ownerOf("other hook"))})
+			return w.Hooks().Of(storage.Computer{1}).Register(ctx, []storage.Hook{storage.Hook(format.OwnerOf("other hook"))})
 		},
 		w.settle("first", storage.Settlement{Note: []byte("second:"), Remove: []string{"cid"}}),
 		w.remove("old shared", "ann"),
@@ -309,9 +310,9 @@ func wantPlain(t testing.TB, who, path string) {
 	must(t, err)
 	defer db.Close()
 	must(t, layered.View(db, nil, func(tx *layered.Tx) error {
-		head := tx.Bucket(headBucket)
-		if version := string(head.Get(schemaKey)); version != "10" || head.Get(redoKey) != nil || tx.Bucket(redoBucket).Exists() {
-			t.Errorf("%s: got version %s, the name %x of a log, and a log: %v; want version 10 without a log", who, version, head.Get(redoKey), tx.Bucket(redoBucket).Exists())
+		head := tx.Bucket(format.HeadBucket)
+		if version := string(head.Get(format.SchemaKey)); version != "10" || head.Get(format.RedoKey) != nil || tx.Bucket(format.RedoBucket).Exists() {
+			t.Errorf("%s: got version %s, the name %x of a log, and a log: %v; want version 10 without a log", who, version, head.Get(format.RedoKey), tx.Bucket(format.RedoBucket).Exists())
 		}
 		return nil
 	}))

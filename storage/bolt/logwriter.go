@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
@@ -118,7 +119,7 @@ func (w *writer) createRedo() {
 				return nil
 			}
 			t.tx.NeedCommit()
-			return putRedo(t.tx, content)
+			return format.PutRedo(t.tx, content)
 		})
 	})
 	if err == nil && s.redo.isOpen() {
@@ -132,11 +133,11 @@ func (w *writer) createRedo() {
 // findRedo prepares a new log for records.
 func (w *writer) findRedo(tx *layered.Tx) error {
 	r := w.store.redo
-	r.writer.Offset = redoOffset(tx)
+	r.writer.Offset = format.RedoOffset(tx)
 	// Linux may have cached the commit's large write in pieces of up to 2 MiB, and could write a whole one for each record.
 	const piece = 2 << 20
 	_ = unix.Fadvise(int(w.space.File().Fd()), r.writer.Offset/piece*piece, 2*piece, unix.FADV_DONTNEED) // it is only advice
-	return tx.Bucket(redoBucket).CopyToFree(&r.first)
+	return tx.Bucket(format.RedoBucket).CopyToFree(&r.first)
 }
 
 // markRedo is the last change before each commit. It makes the records in the log count no longer, or deletes the log.
@@ -144,18 +145,18 @@ func (s *Store) markRedo(tx *layered.Tx) error {
 	if s.redo == nil {
 		return nil
 	}
-	return changeHead(tx, func(tx *layered.Tx) error {
+	return format.ChangeHead(tx, func(tx *layered.Tx) error {
 		if log := s.redo.writer; log != nil {
-			return tx.Bucket(headBucket).Put(redoKey, redoHead{log.ID, log.Bytes, uint64(tx.ID())}.encode())
+			return tx.Bucket(format.HeadBucket).Put(format.RedoKey, format.RedoHead{ID: log.ID, Bytes: log.Bytes, Commit: uint64(tx.ID())}.Encode())
 		}
 		tx.OnDurable(func() { s.redo = nil })
-		if !tx.Bucket(redoBucket).Exists() {
+		if !tx.Bucket(format.RedoBucket).Exists() {
 			return nil
 		}
 		if err := s.repaired(s.redo.first.PutBack(s.dbFile)); err != nil {
 			return err
 		}
-		return deleteRedo(tx)
+		return format.DeleteRedo(tx)
 	})
 }
 
@@ -164,15 +165,14 @@ func (s *Store) toFile(tx *layered.Tx) error {
 	if err := s.repaired(tx.ToFile(s.dbFile)); err != nil {
 		return err
 	}
-	tx.Bucket(logBucket).Fill(appendFill)
-	tx.Bucket(hookLogBucket).Fill(appendFill)
+	format.PackLogs(tx)
 	return nil
 }
 
 // repaired reports pages that were put back, and returns err.
 func (s *Store) repaired(count int, err error) error {
 	if count > 0 {
-		s.damaged("a page that the last changes need, which is now repaired", errDamaged)
+		s.damaged("a page that the last changes need, which is now repaired", storage.ErrDamaged)
 	}
 	return err
 }
@@ -188,7 +188,7 @@ func (s *Store) update(change func(*layered.Tx) error) error {
 		if err := s.toFile(tx); err != nil {
 			return err
 		}
-		if err := changeHead(tx, change); err != nil {
+		if err := format.ChangeHead(tx, change); err != nil {
 			return err
 		}
 		if err := s.markRedo(tx); err != nil {
@@ -240,7 +240,7 @@ func (s *Store) checkRedo(ctx context.Context) {
 		if s.redo.isOpen() {
 			found := redo.Read(s.dbFile, s.redo.writer.Place, s.names.Secret[:], uint64(s.writer.committed))
 			if len(found.Records) != s.durable.Overlay().Records() {
-				s.damaged("the redo log, whose changes are now written again", errDamaged)
+				s.damaged("the redo log, whose changes are now written again", storage.ErrDamaged)
 			}
 		}
 		return s.writer.checkpoint()

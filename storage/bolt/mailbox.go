@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/internal/ids"
 )
@@ -48,17 +49,17 @@ func (m *Mailbox) AddAll(ctx context.Context, envelopes []storage.Envelope) (ids
 //
 // After an error some of the messages may be removed; calling Remove again is safe.
 func (m *Mailbox) Remove(ctx context.Context, recipient string, ids []string) (removed int, err error) {
-	o := ownerOf(recipient)
+	o := format.OwnerOf(recipient)
 	var keys [][]byte
 	for _, id := range ids {
 		if sequence, ok := m.store.names.Sequence(o, id); ok {
-			keys = append(keys, sequenceKey(sequence))
+			keys = append(keys, format.SequenceKey(sequence))
 		}
 	}
 	person := personOf(recipient, o)
 	removed, err = m.store.acknowledge(ctx, keys, func(t *txn, key []byte) (bool, error) {
 		if storage.IsSelftest(ctx) {
-			return t.mail.acknowledge(key, []owner{o})
+			return t.mail.acknowledge(key, []format.Owner{o})
 		}
 		return t.acknowledgeMail(key, o, person)
 	})
@@ -85,43 +86,43 @@ func (m *Mailbox) RemoveExpired(ctx context.Context) error {
 // returns storage.ErrDamaged, and List goes on behind it. List ends after an error.
 func (m *Mailbox) List(ctx context.Context, recipient, after string) iter.Seq2[storage.Message, error] {
 	return func(yield func(storage.Message, error) bool) {
-		o := ownerOf(recipient)
+		o := format.OwnerOf(recipient)
 		sequence, ok := m.store.names.Sequence(o, after)
 		if !ok && after != "" {
 			yield(storage.Message{}, fmt.Errorf("listing messages: %w", storage.ErrInvalidID))
 			return
 		}
-		key, last := sequenceKey(sequence), uint64(0)
+		key, last := format.SequenceKey(sequence), uint64(0)
 		list(ctx, m.store, yield, func(tx *layered.Tx) (msg storage.Message, ok bool, err error) {
 			l := m.store.mailLog(tx, m.store.age.Age())
 			if last == 0 {
 				last = l.records.Sequence()
 			}
-			var r record
+			var r format.Record
 			if key, r, ok, err = l.nextUnexpired(l.of(o), key, last); !ok {
 				return msg, false, err
 			}
 			msg = m.message(o, key, r)
-			msg.Position, msg.Left, msg.Shortened = sequenceOf(key), l.timeLeft(key, r), r.shortened
+			msg.Position, msg.Left, msg.Shortened = format.SequenceOf(key), l.timeLeft(key, r), r.Shortened
 			return msg, true, nil
 		})
 	}
 }
 
-func (m *Mailbox) message(o owner, key []byte, r record) storage.Message {
+func (m *Mailbox) message(o format.Owner, key []byte, r format.Record) storage.Message {
 	msg := storage.Message{
-		ID:       m.store.names.ID(o, sequenceOf(key)),
-		Received: time.UnixMilli(r.receivedMillis).UTC(),
-		Size:     int64(r.size),
+		ID:       m.store.names.ID(o, format.SequenceOf(key)),
+		Received: time.UnixMilli(r.ReceivedMillis).UTC(),
+		Size:     int64(r.Size),
 	}
 	switch {
-	case r.bodyInBucket:
+	case r.BodyInBucket:
 		msg.Body = largeBody{m.store, key, r, msg.ID}
-	case checkBody(r, r.body) != nil:
-		m.store.damaged("message "+msg.ID, errBody)
+	case format.CheckBody(r, r.Body) != nil:
+		m.store.damaged("message "+msg.ID, format.ErrBody)
 		msg.Body = damagedBody{}
 	default:
-		msg.Body = bytes.NewReader(bytes.Clone(r.body))
+		msg.Body = bytes.NewReader(bytes.Clone(r.Body))
 	}
 	return msg
 }
@@ -129,7 +130,7 @@ func (m *Mailbox) message(o owner, key []byte, r record) storage.Message {
 // damagedBody is the body of a message that cannot be read any more.
 type damagedBody struct{}
 
-func (damagedBody) WriteTo(io.Writer) (int64, error) { return 0, errBody }
+func (damagedBody) WriteTo(io.Writer) (int64, error) { return 0, format.ErrBody }
 
 // deposit is a set of envelopes that are added together.
 type deposit struct {
@@ -141,7 +142,7 @@ type deposit struct {
 // copy one leaf with its share of branches and of leaves that split. If a commit needs
 // more, the writer grows the file and tries again.
 func depositPages(body, copies int) int64 {
-	return int64(body)/pageBytes + int64(body)/pieceBytes + 8 + int64(copies)*5/4
+	return int64(body)/pageBytes + int64(body)/format.PieceBytes + 8 + int64(copies)*5/4
 }
 
 // commitPages is how many pages a commit needs besides the pages of its deposits, including
@@ -160,11 +161,11 @@ func (s *Store) newDeposit(envelopes []storage.Envelope) (*deposit, error) {
 		if size := int64(len(e.Body)) + int64(noteRoom(e.Note)); size > maxBodyBytes {
 			return nil, fmt.Errorf("an envelope of %d bytes: %w", size, storage.ErrFull)
 		}
-		a := addition{ttl: e.TTL, from: s.shareOf(e.Source), body: e.Body, checksum: checksum(e.Body), note: e.Note, noteRoomBytes: noteRoom(e.Note)}
+		a := addition{ttl: e.TTL, from: s.shareOf(e.Source), body: e.Body, checksum: format.Checksum(e.Body), note: e.Note, noteRoomBytes: noteRoom(e.Note)}
 		a.owners, a.persons = distinctOwners(e.Recipients)
 		a.extras, a.shortened, a.spareBytes = extrasOf(e.Extras), e.Shortened, e.SpareBytes
 		for _, name := range e.Listed {
-			a.listed = append(a.listed, ownerOf(name))
+			a.listed = append(a.listed, format.OwnerOf(name))
 		}
 		d.additions[i] = a
 	}
@@ -172,11 +173,11 @@ func (s *Store) newDeposit(envelopes []storage.Envelope) (*deposit, error) {
 }
 
 // distinctOwners returns the owners with these names, and the persons that they belong to.
-func distinctOwners(recipients []string) (owners, persons []owner) {
-	owners, persons = make([]owner, 0, len(recipients)), make([]owner, 0, len(recipients))
-	seen := make(map[owner]bool, len(recipients))
+func distinctOwners(recipients []string) (owners, persons []format.Owner) {
+	owners, persons = make([]format.Owner, 0, len(recipients)), make([]format.Owner, 0, len(recipients))
+	seen := make(map[format.Owner]bool, len(recipients))
 	for _, r := range recipients {
-		if o := ownerOf(r); !seen[o] {
+		if o := format.OwnerOf(r); !seen[o] {
 			seen[o] = true
 			owners, persons = append(owners, o), append(persons, personOf(r, o))
 		}
@@ -213,7 +214,7 @@ func (t *txn) deposit(d *deposit) (err error) {
 			continue
 		}
 		for _, sequence := range d.sequences[:i] {
-			if _, err := t.mail.acknowledge(sequenceKey(sequence), nil); err != nil {
+			if _, err := t.mail.acknowledge(format.SequenceKey(sequence), nil); err != nil {
 				return err
 			}
 		}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"iter"
@@ -12,14 +11,13 @@ import (
 	"sync"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 // A note is in a bucket of its own, with the key of its envelope. Only mail with notes therefore
 // writes to that bucket, and Notes reads only the noted envelopes. A value never changes its length, so
 // replacing a note needs no space.
-
-func notesOf(tx *layered.Tx) tree { return treeOf(tx, optionalBucket).Bucket(noteBucket) }
 
 // noteRoom returns how many bytes are reserved for a new note.
 func noteRoom(note []byte) int {
@@ -34,98 +32,48 @@ func noteRoom(note []byte) int {
 func notePages(note []byte) int64 { return int64(noteRoom(note)) * 4 / pageBytes }
 
 // putNote stores or replaces the note of a record, or removes it if it is nil.
-func (l *recordLog) putNote(key []byte, r record, note []byte) error {
-	existed := notesOf(l.records.Tx()).Get(key) != nil
+func (l *recordLog) putNote(key []byte, r format.Record, note []byte) error {
+	existed := format.NotesOf(l.records.Tx()).Get(key) != nil
 	err := l.writeNote(key, r, note)
 	if err == nil && existed {
-		l.store.noteChanges.add(l.records.Tx(), noteChange{sequenceOf(key), note == nil})
+		l.store.noteChanges.add(l.records.Tx(), noteChange{format.SequenceOf(key), note == nil})
 	}
 	return err
 }
 
-func (l *recordLog) writeNote(key []byte, r record, note []byte) error {
-	notes := notesOf(l.records.Tx())
+func (l *recordLog) writeNote(key []byte, r format.Record, note []byte) error {
+	notes := format.NotesOf(l.records.Tx())
 	if note == nil {
 		return notes.Delete(key)
 	}
-	if len(note) > int(r.noteRoomBytes) {
-		return fmt.Errorf("a note of %d bytes, and %d are reserved for it", len(note), r.noteRoomBytes)
+	if len(note) > int(r.NoteRoomBytes) {
+		return fmt.Errorf("a note of %d bytes, and %d are reserved for it", len(note), r.NoteRoomBytes)
 	}
-	return notes.Put(key, encodeNote(key, note, r))
-}
-
-// noteSummed is set in the length of a note that ends with a checksum. It has two bits, so that one changed bit cannot
-// hide the checksum.
-const noteSummed = 3 << 30
-
-// encodeNote returns the length of a note, the note, and its room to grow. The note of an older record gets no checksum,
-// because it has no room for one.
-func encodeNote(key, note []byte, r record) []byte {
-	b := make([]byte, 4+r.noteRoomBytes, 4+r.noteRoomBytes+sumBytes)
-	copy(b[4:], note)
-	if !r.hasHeadSum {
-		binary.BigEndian.PutUint32(b, uint32(len(note)))
-		return b
-	}
-	binary.BigEndian.PutUint32(b, uint32(len(note))|noteSummed)
-	return withSum(key, b)
-}
-
-// parseNote returns the note in b, which encodeNote has made, and how long it may become.
-func parseNote(key, b []byte) (note []byte, room int, err error) {
-	if len(key) != 8 || len(b) <= 4 {
-		return nil, 0, fmt.Errorf("a note of %d bytes: %w", len(b), errDamaged)
-	}
-	size := binary.BigEndian.Uint32(b)
-	if size&noteSummed == noteSummed {
-		size &^= noteSummed
-		b, err = withoutSum(key, b)
-	}
-	if err != nil || int64(size) > int64(len(b))-4 {
-		return nil, 0, errSum
-	}
-	return b[4:][:size], len(b) - 4, nil
+	return notes.Put(key, format.EncodeNote(key, note, r))
 }
 
 // note returns a copy of a record's note; ok is false if it has none or if the note is damaged.
-func (l *recordLog) note(key []byte, r record) (note []byte, ok bool) {
-	b := notesOf(l.records.Tx()).Get(key)
-	if note, ok = decodeNote(key, b, r); b != nil && !ok {
-		l.store.damaged(kindOf(noteBucket).entryName(key), errSum)
+func (l *recordLog) note(key []byte, r format.Record) (note []byte, ok bool) {
+	b := format.NotesOf(l.records.Tx()).Get(key)
+	if note, ok = format.DecodeNote(key, b, r); b != nil && !ok {
+		l.store.damaged(format.KindOf(format.NoteBucket).EntryName(key), format.ErrSum)
 	}
 	return note, ok
 }
 
-// decodeNote returns a copy of the note in b, if it is whole and has the room that the record says.
-func decodeNote(key, b []byte, r record) (note []byte, ok bool) {
-	if b == nil {
-		return nil, false
-	}
-	note, room, err := parseNote(key, b)
-	if err != nil || room != int(r.noteRoomBytes) {
-		return nil, false
-	}
-	return bytes.Clone(note), true
-}
-
-func checkNote(key, b []byte) error {
-	_, _, err := parseNote(key, b)
-	return err
-}
-
 // recountNotes returns an error if a note has no record that says so.
 func (l *recordLog) recountNotes() error {
-	return notesOf(l.records.Tx()).ForEach(func(k, _ []byte) error {
+	return format.NotesOf(l.records.Tx()).ForEach(func(k, _ []byte) error {
 		r, _, err := l.record(k)
 		if _, ok := l.note(k, r); !ok {
-			err = errors.Join(err, fmt.Errorf("a damaged note: %w", errDamaged))
+			err = errors.Join(err, fmt.Errorf("a damaged note: %w", storage.ErrDamaged))
 		}
 		return err
 	})
 }
 
 // noteOwner takes the place of the recipient in the id of a note.
-var noteOwner owner
+var noteOwner format.Owner
 
 // Notes yields the envelopes with a note that have not expired, in the order of arrival. If after is
 // the id of a note, which may be removed already, it yields those that arrived after that envelope;
@@ -139,15 +87,15 @@ func (m *Mailbox) Notes(ctx context.Context, after string) iter.Seq2[storage.Not
 			yield(storage.NotedEnvelope{}, fmt.Errorf("listing notes: %w", storage.ErrInvalidID))
 			return
 		}
-		key, last := sequenceKey(sequence), uint64(0)
+		key, last := format.SequenceKey(sequence), uint64(0)
 		list(ctx, m.store, yield, func(tx *layered.Tx) (e storage.NotedEnvelope, ok bool, err error) {
 			l := m.store.mailLog(tx, m.store.age.Age())
 			if last == 0 {
 				last = l.records.Sequence()
 			}
 			for {
-				var r record
-				if key, r, ok, err = l.nextUnexpired(keyRange{tree: notesOf(tx)}, key, last); !ok {
+				var r format.Record
+				if key, r, ok, err = l.nextUnexpired(keyRange{tree: format.NotesOf(tx)}, key, last); !ok {
 					return e, false, err
 				}
 				if e, ok = m.noted(&l, key, r); ok {
@@ -164,7 +112,7 @@ func (m *Mailbox) Noted(_ context.Context, id string) (e storage.NotedEnvelope, 
 	sequence, ok := m.store.names.Sequence(noteOwner, id)
 	if ok {
 		err = m.store.view(func(tx *layered.Tx) error {
-			l, key := m.store.mailLog(tx, m.store.age.Age()), sequenceKey(sequence)
+			l, key := m.store.mailLog(tx, m.store.age.Age()), format.SequenceKey(sequence)
 			r, found, err := l.record(key)
 			if ok = found && !l.expired(key, r); ok {
 				e, ok = m.noted(&l, key, r)
@@ -181,7 +129,7 @@ func (m *Mailbox) Noted(_ context.Context, id string) (e storage.NotedEnvelope, 
 	return e, nil
 }
 
-func (m *Mailbox) noted(l *recordLog, key []byte, r record) (e storage.NotedEnvelope, ok bool) {
+func (m *Mailbox) noted(l *recordLog, key []byte, r format.Record) (e storage.NotedEnvelope, ok bool) {
 	note, ok := l.note(key, r)
 	if !ok {
 		return e, false
@@ -205,7 +153,7 @@ func (m *Mailbox) Settle(ctx context.Context, id string, s storage.Settlement) (
 	}
 	remove, _ := distinctOwners(s.Remove)
 	err = m.store.add(ctx, all.task(func(t *txn) error {
-		return t.settle(sequenceKey(sequence), s, remove, all)
+		return t.settle(format.SequenceKey(sequence), s, remove, all)
 	}))
 	if err != nil {
 		return nil, fmt.Errorf("settling an envelope: %w", err)
@@ -214,7 +162,7 @@ func (m *Mailbox) Settle(ctx context.Context, id string, s storage.Settlement) (
 }
 
 // settle makes the change s: it replaces the note, removes the copies of some owners, makes others extra ones, and adds d.
-func (t *txn) settle(key []byte, s storage.Settlement, remove []owner, d *deposit) error {
+func (t *txn) settle(key []byte, s storage.Settlement, remove []format.Owner, d *deposit) error {
 	l := &t.mail
 	r, ok, err := l.record(key)
 	if err != nil {
@@ -233,7 +181,7 @@ func (t *txn) settle(key []byte, s storage.Settlement, remove []owner, d *deposi
 	}
 	for i := range d.additions {
 		a := &d.additions[i]
-		a.from, a.shortened = like.share.source(), a.shortened || like.shortened()
+		a.from, a.shortened = like.Share.Source(), a.shortened || like.Shortened()
 	}
 	removed, err := l.removeCopies(key, r, remove)
 	if err != nil {
@@ -254,8 +202,8 @@ func (t *txn) settle(key []byte, s storage.Settlement, remove []owner, d *deposi
 
 // removeCopies removes the copies that owners have of a record, and returns them for addCopies. The caller
 // then calls subtractCopies.
-func (l *recordLog) removeCopies(key []byte, r record, owners []owner) (removed map[owner]entry, err error) {
-	removed = map[owner]entry{}
+func (l *recordLog) removeCopies(key []byte, r format.Record, owners []format.Owner) (removed map[format.Owner]format.Entry, err error) {
+	removed = map[format.Owner]format.Entry{}
 	for _, o := range owners {
 		e, ok, err := l.removeCopy(key, o, r)
 		if err != nil {
@@ -269,7 +217,7 @@ func (l *recordLog) removeCopies(key []byte, r record, owners []owner) (removed 
 }
 
 // addCopies undoes removeCopies.
-func (l *recordLog) addCopies(key []byte, removed map[owner]entry) error {
+func (l *recordLog) addCopies(key []byte, removed map[format.Owner]format.Entry) error {
 	for o, e := range removed {
 		if err := l.addCopy(key, o, e); err != nil {
 			return err
@@ -279,17 +227,17 @@ func (l *recordLog) addCopies(key []byte, removed map[owner]entry) error {
 }
 
 // anyEntry returns the entry of one copy of a record. All have the same source, and all or none are shortened.
-func (l *recordLog) anyEntry(key []byte, r record) (entry, error) {
+func (l *recordLog) anyEntry(key []byte, r format.Record) (format.Entry, error) {
 	owners, err := l.ownersOf(key, r)
 	if err != nil {
-		return entry{}, err
+		return format.Entry{}, err
 	}
 	for _, o := range owners {
 		if e, ok, err := l.entry(o, key); ok || err != nil {
 			return e, err
 		}
 	}
-	return entry{}, fmt.Errorf("a record without copies: %w", errDamaged)
+	return format.Entry{}, fmt.Errorf("a record without copies: %w", storage.ErrDamaged)
 }
 
 // maxNoteChanges is how many changes to notes a store remembers.

@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 )
 
 func (s *Store) setPolicy(t testing.TB, recipient string, revision uint64, document string) error {
@@ -49,7 +50,7 @@ func TestNotesAndPoliciesAreNotInTheRootPage(t *testing.T) {
 	}
 	s.commitOverlay(t)
 	err := s.db.View(func(tx *bbolt.Tx) error {
-		if tx.Bucket(optionalBucket).Root() == 0 {
+		if tx.Bucket(format.OptionalBucket).Root() == 0 {
 			t.Error("the bucket is in the root page")
 		}
 		return nil
@@ -189,7 +190,7 @@ func withNote(t *testing.T, o Options) (s *Store, id string, remove func(*txn) e
 	if err != nil {
 		t.Fatal(err)
 	}
-	return s, id, func(x *txn) error { return x.settle(sequenceKey(sequence), storage.Settlement{}, nil, nothing) }
+	return s, id, func(x *txn) error { return x.settle(format.SequenceKey(sequence), storage.Settlement{}, nil, nothing) }
 }
 
 func (s *Store) changesSince(t *testing.T, version string) storage.NoteChanges {

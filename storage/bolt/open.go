@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
@@ -179,13 +180,13 @@ func initialize(path string) error {
 	secret := make([]byte, ids.SecretBytes)
 	rand.Read(secret) // never fails
 	err = layered.Update(db, func(tx *layered.Tx) error {
-		if err := putSchema(tx); err != nil {
+		if err := format.PutSchema(tx); err != nil {
 			return err
 		}
-		if err := tx.Bucket(headBucket).Put(secretKey, secret); err != nil {
+		if err := tx.Bucket(format.HeadBucket).Put(format.SecretKey, secret); err != nil {
 			return err
 		}
-		return sumHead(tx)
+		return format.SumHead(tx)
 	})
 	if err == nil {
 		err = db.Sync()
@@ -265,8 +266,13 @@ func explainRefusal(ctx context.Context, path string, err error) error {
 		return &Refusal{err, ": " + verdict.Remedy}
 	case errors.Is(err, fs.ErrPermission):
 		return refuse(err, fmt.Sprintf(": user %d must own this file and the folder %s, and be allowed to write to both; see chown", os.Geteuid(), filepath.Dir(path)))
-	case errors.Is(err, errNewer), errors.Is(err, errNoFile):
+	case errors.Is(err, format.ErrNewer), errors.Is(err, errNoFile):
 		return refuse(err, "")
 	}
 	return err
+}
+
+// updateHead is format.ChangeHead in a commit of its own, for a file without a redo log.
+func updateHead(db *bbolt.DB, change func(*layered.Tx) error) error {
+	return layered.Update(db, func(tx *layered.Tx) error { return format.ChangeHead(tx, change) })
 }

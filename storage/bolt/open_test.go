@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/clock"
@@ -117,7 +118,7 @@ func TestOpenRefuses(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer db.Close()
-			if err := db.Update(func(tx *bbolt.Tx) error { return tx.Bucket(headBucket).Put(schemaKey, []byte("12")) }); err != nil {
+			if err := db.Update(func(tx *bbolt.Tx) error { return tx.Bucket(format.HeadBucket).Put(format.SchemaKey, []byte("12")) }); err != nil {
 				t.Fatal(err)
 			}
 			return path
@@ -201,7 +202,7 @@ func TestAFileThatGrowsDuringTheWaitForItsLockIsWhole(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "holdmail.db")
 	s := mustOpen(t, path, smallOptions())
 	viewed := make(chan error, 1)
-	go func() { viewed <- viewClosed(path, time.Minute, checkHead) }()
+	go func() { viewed <- viewClosed(path, time.Minute, format.CheckHead) }()
 	for range 4 {
 		s.mustAdd(t, make([]byte, 2<<20), "ann")
 	}
@@ -298,7 +299,7 @@ func TestANewLogMakesTheFileGrowByItsOwnSize(t *testing.T) {
 
 func TestBodyRemovedWhileItIsRead(t *testing.T) {
 	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
-	ids := s.mustAdd(t, make([]byte, 10*pieceBytes), "ann")
+	ids := s.mustAdd(t, make([]byte, 10*format.PieceBytes), "ann")
 	for m, err := range s.Mailbox().List(t.Context(), "ann", "") {
 		if err != nil {
 			t.Fatal(err)
@@ -309,8 +310,8 @@ func TestBodyRemovedWhileItIsRead(t *testing.T) {
 			}
 			return len(p), nil
 		}))
-		if !errors.Is(err, storage.ErrGone) || n != pieceBytes {
-			t.Errorf("WriteTo = %d, %v; want %d and %v", n, err, pieceBytes, storage.ErrGone)
+		if !errors.Is(err, storage.ErrGone) || n != format.PieceBytes {
+			t.Errorf("WriteTo = %d, %v; want %d and %v", n, err, format.PieceBytes, storage.ErrGone)
 		}
 	}
 }
@@ -355,8 +356,8 @@ func testPanicDuringCommit(t *testing.T, o Options) {
 }
 
 func newAddition(recipient string, body []byte) addition {
-	owners := []owner{ownerOf(recipient)}
-	return addition{owners: owners, persons: owners, body: body, checksum: checksum(body)}
+	owners := []format.Owner{format.OwnerOf(recipient)}
+	return addition{owners: owners, persons: owners, body: body, checksum: format.Checksum(body)}
 }
 
 // damage changes the bytes of a file.
@@ -422,7 +423,7 @@ func TestARefusalSaysWhatToDo(t *testing.T) {
 		{&os.PathError{Op: "open", Path: "x", Err: unix.EACCES}, "must own this file and the folder /data"},
 		{&os.PathError{Op: "open", Path: "x", Err: unix.EROFS}, "mounted read-only"},
 		{unix.ENODEV, "local disk"},
-		{errNewer, "run the newer holdmail"},
+		{format.ErrNewer, "run the newer holdmail"},
 		{ErrInUse, ""},
 		{unix.EMFILE, ""},
 		{context.Canceled, ""},
@@ -495,8 +496,8 @@ func TestALargeClosedFileIsTrusted(t *testing.T) {
 		}
 		return raw
 	})
-	if err := inspectPages(t.Context(), pages.Open(read, trustedBytes+pageBytes), trustedBytes+pageBytes); !errors.Is(err, errDamaged) {
-		t.Errorf("inspectPages of a damaged list of free pages = %v, want %v", err, errDamaged)
+	if err := inspectPages(t.Context(), pages.Open(read, trustedBytes+pageBytes), trustedBytes+pageBytes); !errors.Is(err, storage.ErrDamaged) {
+		t.Errorf("inspectPages of a damaged list of free pages = %v, want %v", err, storage.ErrDamaged)
 	}
 }
 

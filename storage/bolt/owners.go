@@ -1,9 +1,10 @@
 package bolt
 
 import (
-	"encoding/binary"
 	"strings"
 	"time"
+
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 )
 
 const (
@@ -23,9 +24,9 @@ const (
 
 // personOf returns the owner that knownOwners has for the owner of a mailbox. It is another one if
 // the mailbox is one of several that a person has: see storage.Envelope.
-func personOf(recipient string, o owner) owner {
+func personOf(recipient string, o format.Owner) format.Owner {
 	if i := strings.LastIndexByte(recipient, ' '); i >= 0 {
-		return ownerOf(recipient[i+1:])
+		return format.OwnerOf(recipient[i+1:])
 	}
 	return o
 }
@@ -39,64 +40,42 @@ type knownOwners struct {
 	counts *ownerCounts  // nil in read transactions
 }
 
-// ownerRecord says when an owner removed mail, in the store's age.
-type ownerRecord struct {
-	first, last time.Duration
-	from        share // source of the mail that was removed first
-}
-
-const ownerBytes = 8 + 8 + 2
-
-func (o ownerRecord) encode(key []byte) []byte {
-	b := binary.BigEndian.AppendUint64(make([]byte, 0, ownerBytes+sumBytes), uint64(o.first.Milliseconds()))
-	b = binary.BigEndian.AppendUint64(b, uint64(o.last.Milliseconds()))
-	return withSum(key, binary.BigEndian.AppendUint16(b, uint16(o.from)))
-}
-
 // decode decodes an owner's record; ok is false if it is missing, damaged or too old.
-func (r knownOwners) decode(key, b []byte) (o ownerRecord, ok bool) {
-	if b == nil || checkOwner(key, b) != nil {
-		return ownerRecord{}, false
-	}
-	o = ownerRecord{millis(b), millis(b[8:]), share(binary.BigEndian.Uint16(b[16:]))}
-	return o, r.age-o.last < forgottenAfter
-}
-
-func checkOwner(key, b []byte) error {
-	_, err := sizedValue(key, b, ownerBytes)
-	return err
+func (r knownOwners) decode(key, b []byte) (o format.OwnerRecord, ok bool) {
+	o, ok = format.DecodeOwner(key, b)
+	return o, ok && r.age-o.Last < forgottenAfter
 }
 
 // knows reports whether an owner is known.
-func (r knownOwners) knows(o owner) bool {
+func (r knownOwners) knows(o format.Owner) bool {
 	found, ok := r.decode(o[:], r.owners.Get(o[:]))
-	return ok && r.age-found.first >= knownAfter
+	return ok && r.age-found.First >= knownAfter
 }
 
 // hasUntil returns the age at which an owner who has removed mail is forgotten, or zero for any other owner.
-func (r knownOwners) hasUntil(o owner) time.Duration {
+func (r knownOwners) hasUntil(o format.Owner) time.Duration {
 	if found, ok := r.decode(o[:], r.owners.Get(o[:])); ok {
-		return found.last + forgottenAfter
+		return found.Last + forgottenAfter
 	}
 	return 0
 }
 
 // removed records that an owner has removed mail of a source. It writes nothing if it has
 // recorded that recently, or if the bucket is full.
-func (r knownOwners) removed(o owner, from share) error {
+func (r knownOwners) removed(o format.Owner, from format.Share) error {
 	found, ok := r.decode(o[:], r.owners.Get(o[:]))
-	if ok && r.age-found.last < refreshAfter {
+	if ok && r.age-found.Last < refreshAfter {
 		return nil
 	}
-	found.last = r.age
+	found.Last = r.age
 	if !ok {
-		found.first, found.from = r.age, from
+		found.First, found.From = r.age, from
 		if err := r.clean(); err != nil || r.counts.full(from) {
 			return err
 		}
 		r.counts.add(found)
 	}
-	return r.owners.Put(o[:], found.encode(o[:]))
+	return r.owners.Put(o[:], found.Encode(o[:]))
 }
 
 // clean deletes the entries that are too old, and counts the others. It reads them only if one may have become too old
@@ -106,7 +85,7 @@ func (r knownOwners) clean() error {
 		return nil
 	}
 	var old [][]byte
-	counts := ownerCounts{from: map[share]int{}, until: r.age + forgottenAfter}
+	counts := ownerCounts{from: map[format.Share]int{}, until: r.age + forgottenAfter}
 	err := r.owners.ForEach(func(k, v []byte) error {
 		if o, ok := r.decode(k, v); ok {
 			counts.add(o)
@@ -129,25 +108,25 @@ func (r knownOwners) clean() error {
 // ownerCounts says how many owners are remembered. In the zero value they are not counted yet.
 type ownerCounts struct {
 	all   int
-	from  map[share]int // the number of owners, by the source of their first mail
-	until time.Duration // the store's age before which none of them is forgotten
+	from  map[format.Share]int // the number of owners, by the source of their first mail
+	until time.Duration        // the store's age before which none of them is forgotten
 }
 
-func (c *ownerCounts) add(o ownerRecord) {
+func (c *ownerCounts) add(o format.OwnerRecord) {
 	c.all++
-	c.from[o.from]++
-	c.until = min(c.until, o.last+forgottenAfter)
+	c.from[o.From]++
+	c.until = min(c.until, o.Last+forgottenAfter)
 }
 
 // full reports whether there is no space for another owner with mail of a source.
-func (c *ownerCounts) full(from share) bool {
+func (c *ownerCounts) full(from format.Share) bool {
 	return c.all >= maxOwners || from != 0 && c.from[from] >= maxOwnersPerSource
 }
 
 // count returns how many owners are known.
 func (r knownOwners) count() (known int, err error) {
 	err = r.owners.ForEach(func(k, v []byte) error {
-		if o, ok := r.decode(k, v); ok && r.age-o.first >= knownAfter {
+		if o, ok := r.decode(k, v); ok && r.age-o.First >= knownAfter {
 			known++
 		}
 		return nil

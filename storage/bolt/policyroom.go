@@ -9,39 +9,40 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/internal/policyroom"
 )
 
 // roomRecord is a policy as package policyroom sees it.
-type roomRecord = policyroom.Record[string, share]
+type roomRecord = policyroom.Record[string, format.Share]
 
 // roomRecordOf returns the record of a stored value, which may be damaged. It has the size zero if the value is nil.
 func roomRecordOf(key, value []byte, caps storage.PolicyCaps) (_ roomRecord, damage error) {
 	if value == nil {
 		return roomRecord{}, nil
 	}
-	p, damage := decodePolicy(key, value)
-	return p.roomRecord(key, caps), damage
+	p, damage := format.DecodePolicy(key, value)
+	return asRoomRecord(p, key, caps), damage
 }
 
-func (p policyEntry) roomRecord(key []byte, caps storage.PolicyCaps) roomRecord {
-	return roomRecord{Key: string(key), From: p.from, Size: caps.Counted(int64(len(p.document))), Set: p.used}
+func asRoomRecord(p format.Policy, key []byte, caps storage.PolicyCaps) roomRecord {
+	return roomRecord{Key: string(key), From: p.From, Size: caps.Counted(int64(len(p.Document))), Set: p.Used}
 }
 
 // makePolicyRoom removes records until next is below the caps, and returns their number. If too few may be removed, it
 // changes nothing. listed means that the change is for an owner on the relay's list.
-func (s *Store) makePolicyRoom(t *txn, key []byte, next policyEntry, listed bool) (evicted int, err error) {
+func (s *Store) makePolicyRoom(t *txn, key []byte, next format.Policy, listed bool) (evicted int, err error) {
 	totals, err := s.policies.totalsIn(t.tx)
 	if err != nil {
 		return 0, err
 	}
-	caps, known := s.policies.caps, knownOwners{owners: treeOf(t.tx, ownerBucket), age: next.used}
-	replaced, _ := roomRecordOf(key, policiesOf(t.tx).Get(key), caps)
-	remove, err := s.policies.room.Make(policyroom.Change[string, share]{
-		Next: next.roomRecord(key, caps), Replaced: replaced, All: totals.bytes, Own: totals.sources[next.from],
-		InUse: known.knows(policyOwner(key)), Listed: listed,
-	}, policyStock{t.tx, caps, totals, known, policiesSince(t.tx, next.used)}, caps)
+	caps, known := s.policies.caps, knownOwners{owners: format.TreeOf(t.tx, format.OwnerBucket), age: next.Used}
+	replaced, _ := roomRecordOf(key, format.PoliciesOf(t.tx).Get(key), caps)
+	remove, err := s.policies.room.Make(policyroom.Change[string, format.Share]{
+		Next: asRoomRecord(next, key, caps), Replaced: replaced, All: totals.bytes, Own: totals.sources[next.From],
+		InUse: known.knows(format.PolicyOwner(key)), Listed: listed,
+	}, policyStock{t.tx, caps, totals, known, policiesSince(t.tx, next.Used)}, caps)
 	for _, key := range remove {
 		if err := s.policies.write(t, []byte(key), nil); err != nil {
 			return 0, err
@@ -65,22 +66,22 @@ func (s policyStock) record(key, value []byte) roomRecord {
 	return r
 }
 
-func (s policyStock) Sources() (map[share]int64, error) { return s.totals.sources, nil }
+func (s policyStock) Sources() (map[format.Share]int64, error) { return s.totals.sources, nil }
 
 func (s policyStock) Each(do func(roomRecord)) error {
-	return policiesOf(s.tx).ForEach(func(k, v []byte) error {
+	return format.PoliciesOf(s.tx).ForEach(func(k, v []byte) error {
 		do(s.record(k, v))
 		return nil
 	})
 }
 
-func (s policyStock) Find(keys []string) ([]policyroom.Found[string, share], error) {
-	found := make([]policyroom.Found[string, share], len(keys))
+func (s policyStock) Find(keys []string) ([]policyroom.Found[string, format.Share], error) {
+	found := make([]policyroom.Found[string, format.Share], len(keys))
 	for i, name := range keys {
 		key := []byte(name)
-		found[i].Record = s.record(key, policiesOf(s.tx).Get(key))
-		if len(key) == 2*len(owner{}) {
-			found[i].OwnerUntil = s.known.hasUntil(policyOwner(key))
+		found[i].Record = s.record(key, format.PoliciesOf(s.tx).Get(key))
+		if len(key) == 2*len(format.Owner{}) {
+			found[i].OwnerUntil = s.known.hasUntil(format.PolicyOwner(key))
 		}
 	}
 	return found, nil
@@ -90,7 +91,7 @@ func (s policyStock) Find(keys []string) ([]policyroom.Found[string, share], err
 type policyTotals struct {
 	records int
 	bytes   int64
-	sources map[share]int64 // bytes; nil if the policies are not counted
+	sources map[format.Share]int64 // bytes; nil if the policies are not counted
 }
 
 // add adds a record n times.
@@ -105,8 +106,8 @@ func (t *policyTotals) isCounted() bool { return t != nil && t.sources != nil }
 
 // count counts all policies. After a panic it has those before the damaged page.
 func (t *policyTotals) count(tx *layered.Tx, caps storage.PolicyCaps) error {
-	*t = policyTotals{sources: map[share]int64{}}
-	return policiesOf(tx).ForEach(func(k, v []byte) error {
+	*t = policyTotals{sources: map[format.Share]int64{}}
+	return format.PoliciesOf(tx).ForEach(func(k, v []byte) error {
 		r, _ := roomRecordOf(k, v, caps)
 		t.add(r, 1)
 		return nil
@@ -122,19 +123,19 @@ type policyLedger struct {
 	// Used by the writer only.
 	tx     *layered.Tx   // the uncommitted transaction that has written policies, or nil
 	totals *policyTotals // the totals including what tx has written
-	room   policyroom.Room[string, share]
+	room   policyroom.Room[string, format.Share]
 }
 
 // begin forgets what a transaction has done that has written policies and failed.
 func (l *policyLedger) begin(tx *layered.Tx) {
 	if l.tx != nil && l.tx != tx {
-		l.tx, l.room = nil, policyroom.Room[string, share]{}
+		l.tx, l.room = nil, policyroom.Room[string, format.Share]{}
 	}
 }
 
 // forget drops the totals after the file was opened again, because it may contain a commit that has failed.
 func (l *policyLedger) forget() {
-	l.tx, l.room = nil, policyroom.Room[string, share]{}
+	l.tx, l.room = nil, policyroom.Room[string, format.Share]{}
 	l.committed.Store(&policyTotals{})
 	l.unused.Store(false)
 }
@@ -175,7 +176,7 @@ func (l *policyLedger) write(t *txn, key, value []byte) error {
 			l.tx = nil
 		})
 	}
-	before, damage := roomRecordOf(key, policiesOf(t.tx).Get(key), l.caps)
+	before, damage := roomRecordOf(key, format.PoliciesOf(t.tx).Get(key), l.caps)
 	if damage != nil { // it may have been counted before the damage
 		l.totals = &policyTotals{}
 	}
@@ -185,9 +186,9 @@ func (l *policyLedger) write(t *txn, key, value []byte) error {
 		l.totals.add(after, 1)
 	}
 	if value == nil {
-		return policiesOf(t.tx).Delete(key)
+		return format.PoliciesOf(t.tx).Delete(key)
 	}
-	return policiesOf(t.tx).Put(key, value)
+	return format.PoliciesOf(t.tx).Put(key, value)
 }
 
 // policyTotals returns the totals as of the last commit, and counts them if necessary. With
@@ -217,7 +218,7 @@ func (s *Store) policyFigures() (storage.PolicyFigures, error) {
 }
 
 // isStale reports whether a use at this age of the store must be written down.
-func (p policyEntry) isStale(age time.Duration) bool { return age-p.used >= policyroom.UseInterval }
+func isStale(p format.Policy, age time.Duration) bool { return age-p.Used >= policyroom.UseInterval }
 
 // policyUse is a set of stale policies that have handled mail.
 type policyUse struct {
@@ -225,8 +226,8 @@ type policyUse struct {
 	bytes int // the total length of their documents
 }
 
-func (u *policyUse) add(key []byte, p policyEntry) {
-	u.keys, u.bytes = append(u.keys, key), u.bytes+len(p.document)
+func (u *policyUse) add(key []byte, p format.Policy) {
+	u.keys, u.bytes = append(u.keys, key), u.bytes+len(p.Document)
 }
 
 // recordUse writes down that policies are in use now. After a failure, their next message tries again.
@@ -236,11 +237,11 @@ func (s *Store) recordUse(ctx context.Context, u policyUse) {
 	}
 	err := s.writer.do(ctx, &task{bytes: u.bytes, pages: policyPages(u.bytes), work: func(t *txn) error {
 		for _, key := range u.keys {
-			p, _ := decodePolicy(key, policiesOf(t.tx).Get(key))
-			if p.revision == 0 || !p.isStale(t.mail.age) { // another caller was faster
+			p, _ := format.DecodePolicy(key, format.PoliciesOf(t.tx).Get(key))
+			if p.Revision == 0 || !isStale(p, t.mail.age) { // another caller was faster
 				continue
 			}
-			p.used = t.mail.age
+			p.Used = t.mail.age
 			if err := s.putPolicy(t, key, p); err != nil {
 				return err
 			}
@@ -253,37 +254,37 @@ func (s *Store) recordUse(ctx context.Context, u policyUse) {
 }
 
 // putPolicy writes the entry of a scope.
-func (s *Store) putPolicy(t *txn, key []byte, p policyEntry) error {
+func (s *Store) putPolicy(t *txn, key []byte, p format.Policy) error {
 	if err := t.beginPolicyUse(); err != nil {
 		return err
 	}
-	return s.policies.write(t, key, p.encode(key))
+	return s.policies.write(t, key, p.Encode(key))
 }
 
 // policiesSince returns the store's age since which the use of policies is recorded, or now if that has not begun.
 // Older entries have only the time of their last change, and count as used at this age.
 func policiesSince(tx *layered.Tx, now time.Duration) time.Duration {
-	if since := tx.Bucket(headBucket).Get(policiesSinceKey); len(since) == 8 {
-		return millis(since)
+	if since := tx.Bucket(format.HeadBucket).Get(format.PoliciesSinceKey); len(since) == 8 {
+		return format.Millis(since)
 	}
 	return now
 }
 
 // beginPolicyUse writes down that the use of policies is recorded from now on, unless it has begun earlier.
 func (t *txn) beginPolicyUse() error {
-	head := t.tx.Bucket(headBucket)
-	if len(head.Get(policiesSinceKey)) == 8 {
+	head := t.tx.Bucket(format.HeadBucket)
+	if len(head.Get(format.PoliciesSinceKey)) == 8 {
 		return nil
 	}
-	return head.Put(policiesSinceKey, binary.BigEndian.AppendUint64(nil, uint64(t.mail.age.Milliseconds())))
+	return head.Put(format.PoliciesSinceKey, binary.BigEndian.AppendUint64(nil, uint64(t.mail.age.Milliseconds())))
 }
 
 // adoptPolicies makes the policies of a holdmail that did not record their use count as used now.
 func (s *Store) adoptPolicies() error {
 	var old bool
 	err := s.view(func(tx *layered.Tx) error {
-		if tx.Bucket(headBucket).Get(policiesSinceKey) == nil {
-			first, _ := policiesOf(tx).Cursor().Seek(nil)
+		if tx.Bucket(format.HeadBucket).Get(format.PoliciesSinceKey) == nil {
+			first, _ := format.PoliciesOf(tx).Cursor().Seek(nil)
 			old = first != nil
 			s.policies.unused.Store(!old)
 		}

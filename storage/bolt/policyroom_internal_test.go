@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/storagetest"
 )
@@ -85,7 +86,7 @@ func TestAnEvictionThatIsRolledBackLeavesTheTotalsAndTheCandidates(t *testing.T)
 	failure := errors.New("a later step fails")
 	err = s.writer.do(t.Context(), &task{work: func(t *txn) error {
 		for _, name := range []string{"cid", "dan"} {
-			key, p := policyKey(storage.PolicyScope{Recipient: name}), policyEntry{revision: 1, used: t.mail.age}
+			key, p := format.PolicyKey(storage.PolicyScope{Recipient: name}), format.Policy{Revision: 1, Used: t.mail.age}
 			if _, err := s.makePolicyRoom(t, key, p, false); err != nil {
 				return err
 			}

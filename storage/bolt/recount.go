@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
@@ -20,7 +21,7 @@ func (s *Store) Recount(ctx context.Context) (t storage.Totals, err error) {
 			return err
 		}
 		_, err := s.recountHooks(tx)
-		return errors.Join(err, l.recountNotes(), checkHead(tx), checkEntries(tx))
+		return errors.Join(err, l.recountNotes(), format.CheckHead(tx), format.CheckEntries(tx))
 	})
 	if err == nil {
 		err = s.recountShares(ctx)
@@ -34,11 +35,11 @@ func (s *Store) recountShares(ctx context.Context) error {
 	err := s.writer.do(ctx, &task{work: func(t *txn) error {
 		counted, err := countShares(t.tx)
 		if err == nil && !counted.equal(&t.mail.shares.shareTotals) {
-			err = fmt.Errorf("the totals of the shares are wrong: %w", errDamaged)
+			err = fmt.Errorf("the totals of the shares are wrong: %w", storage.ErrDamaged)
 		}
 		for k, held := range t.mail.shares.counted {
 			if again, errCount := t.mail.countMailboxShare(k.mailbox, k.from); errCount != nil || again != held {
-				err = errors.Join(err, errCount, fmt.Errorf("a source has %+v of a mailbox and its total says %+v: %w", again, held, errDamaged))
+				err = errors.Join(err, errCount, fmt.Errorf("a source has %+v of a mailbox and its total says %+v: %w", again, held, storage.ErrDamaged))
 			}
 		}
 		return err
@@ -55,16 +56,16 @@ func (l *recordLog) recount(tx *layered.Tx) (sum storage.Totals, err error) {
 	if err := l.loadState(tx); err != nil {
 		return sum, err
 	}
-	counted := map[owner]storage.Totals{}
+	counted := map[format.Owner]storage.Totals{}
 	order := expiryOrder{log: l}
 	err = l.records.ForEach(func(k, v []byte) error {
 		switch {
-		case k[0] == totalsMark:
+		case k[0] == format.TotalsMark:
 			return nil
-		case k[0] == expiryMark:
+		case k[0] == format.ExpiryMark:
 			return order.checkKey(k)
 		case v == nil && l.records.Get(k[:len(k)-1]) == nil:
-			return fmt.Errorf("a body without a record: %w", errDamaged)
+			return fmt.Errorf("a body without a record: %w", storage.ErrDamaged)
 		case v == nil:
 			return nil
 		}
@@ -74,30 +75,30 @@ func (l *recordLog) recount(tx *layered.Tx) (sum storage.Totals, err error) {
 		return sum, err
 	}
 	for _, t := range counted {
-		sum = plus(sum, t.Bytes, t.Messages)
+		sum = format.Plus(sum, t.Bytes, t.Messages)
 	}
 	if err := l.recountOwners(counted, sum.Messages); err != nil {
 		return sum, err
 	}
-	if l.totals != sum {
-		return sum, fmt.Errorf("the log has %+v and its totals say %+v: %w", sum, l.totals, errDamaged)
+	if l.Totals != sum {
+		return sum, fmt.Errorf("the log has %+v and its totals say %+v: %w", sum, l.Totals, storage.ErrDamaged)
 	}
 	return sum, nil
 }
 
 // recountRecord adds the copies of one record to counted.
-func (l *recordLog) recountRecord(key []byte, counted map[owner]storage.Totals) error {
+func (l *recordLog) recountRecord(key []byte, counted map[format.Owner]storage.Totals) error {
 	r, _, err := l.record(key)
 	if err != nil {
 		return err
 	}
-	if last := l.records.Sequence(); sequenceOf(key) > last {
-		return fmt.Errorf("record %d, where %d is the last: %w", sequenceOf(key), last, errDamaged)
+	if last := l.records.Sequence(); format.SequenceOf(key) > last {
+		return fmt.Errorf("record %d, where %d is the last: %w", format.SequenceOf(key), last, storage.ErrDamaged)
 	}
 	if _, err := l.body(key, r); err != nil {
 		return err
 	}
-	if err := r.checkHead(key); err != nil {
+	if err := r.CheckHead(key); err != nil {
 		return err
 	}
 	owners, err := l.ownersOf(key, r)
@@ -106,7 +107,7 @@ func (l *recordLog) recountRecord(key []byte, counted map[owner]storage.Totals) 
 	}
 	var copies uint32
 	for _, o := range owners {
-		if l.layout.indexed() {
+		if l.layout.Indexed() {
 			e, ok, err := l.entry(o, key)
 			if err != nil {
 				return err
@@ -114,32 +115,32 @@ func (l *recordLog) recountRecord(key []byte, counted map[owner]storage.Totals) 
 			if !ok { // the owner has removed its copy
 				continue
 			}
-			if int64(e.size) != r.countedBytes() {
-				return fmt.Errorf("an entry of %d bytes for a record of %d: %w", e.size, r.countedBytes(), errDamaged)
+			if int64(e.Size) != r.CountedBytes() {
+				return fmt.Errorf("an entry of %d bytes for a record of %d: %w", e.Size, r.CountedBytes(), storage.ErrDamaged)
 			}
 		}
-		counted[o] = plus(counted[o], r.countedBytes(), 1)
+		counted[o] = format.Plus(counted[o], r.CountedBytes(), 1)
 		copies++
 	}
-	if copies != r.copies {
-		return fmt.Errorf("a record with %d copies says %d: %w", copies, r.copies, errDamaged)
+	if copies != r.Copies {
+		return fmt.Errorf("a record with %d copies says %d: %w", copies, r.Copies, storage.ErrDamaged)
 	}
 	return nil
 }
 
 // recountOwners compares the totals of each owner with what was counted, and the
 // number of entries with the number of copies.
-func (l *recordLog) recountOwners(counted map[owner]storage.Totals, copies int64) error {
+func (l *recordLog) recountOwners(counted map[format.Owner]storage.Totals, copies int64) error {
 	var entries int64
 	err := l.owners.ForEach(func(k, v []byte) error {
-		o, ok := l.layout.totalsOwner(k)
+		o, ok := l.layout.TotalsOwner(k)
 		if !ok {
 			entries++
 			return nil
 		}
-		t, err := decodeTotals(v)
+		t, err := format.DecodeTotals(v)
 		if err == nil && t != counted[o] {
-			err = fmt.Errorf("an owner has %+v and its totals say %+v: %w", counted[o], t, errDamaged)
+			err = fmt.Errorf("an owner has %+v and its totals say %+v: %w", counted[o], t, storage.ErrDamaged)
 		}
 		delete(counted, o)
 		return err
@@ -147,11 +148,11 @@ func (l *recordLog) recountOwners(counted map[owner]storage.Totals, copies int64
 	if err != nil {
 		return err
 	}
-	if l.layout.indexed() && entries != copies {
-		return fmt.Errorf("%d entries for %d copies: %w", entries, copies, errDamaged)
+	if l.layout.Indexed() && entries != copies {
+		return fmt.Errorf("%d entries for %d copies: %w", entries, copies, storage.ErrDamaged)
 	}
 	if len(counted) > 0 {
-		return fmt.Errorf("%d owners without totals: %w", len(counted), errDamaged)
+		return fmt.Errorf("%d owners without totals: %w", len(counted), storage.ErrDamaged)
 	}
 	return nil
 }
@@ -170,29 +171,55 @@ func (e *expiryOrder) checkRecord(key []byte) error {
 	if err != nil {
 		return err
 	}
-	if r.indexed {
+	if r.Indexed {
 		e.records++
 		return nil
 	}
-	if r.expiresMillis < e.newestMillis || r.expiresMillis > e.log.newestMillis || sequenceOf(key) <= e.log.removedUpTo {
-		return fmt.Errorf("record %d expires out of order: %w", sequenceOf(key), errDamaged)
+	if r.ExpiresMillis < e.newestMillis || r.ExpiresMillis > e.log.NewestMillis || format.SequenceOf(key) <= e.log.RemovedUpTo {
+		return fmt.Errorf("record %d expires out of order: %w", format.SequenceOf(key), storage.ErrDamaged)
 	}
-	e.newestMillis = r.expiresMillis
+	e.newestMillis = r.ExpiresMillis
 	return nil
 }
 
 func (e *expiryOrder) checkKey(k []byte) error {
 	e.expiries++
-	expires, key := parseExpiryKey(k)
-	if r, ok, err := e.log.record(key); !ok || !r.indexed || r.expiresMillis != expires {
-		return errors.Join(err, fmt.Errorf("an expiry without its record: %w", errDamaged))
+	expires, key := format.ParseExpiryKey(k)
+	if r, ok, err := e.log.record(key); !ok || !r.Indexed || r.ExpiresMillis != expires {
+		return errors.Join(err, fmt.Errorf("an expiry without its record: %w", storage.ErrDamaged))
 	}
 	return nil
 }
 
 func (e *expiryOrder) err() error {
 	if e.records != e.expiries {
-		return fmt.Errorf("%d expiries for %d records out of order: %w", e.expiries, e.records, errDamaged)
+		return fmt.Errorf("%d expiries for %d records out of order: %w", e.expiries, e.records, storage.ErrDamaged)
 	}
 	return nil
 }
+
+// recountComputers compares the totals of each home computer with its deliveries.
+func (l *recordLog) recountComputers() error {
+	counted := &format.Computers{First: l.computers.First}
+	err := l.records.ForEach(func(k, v []byte) error {
+		if v == nil || k[0] >= format.ExpiryMark {
+			return nil
+		}
+		r, err := format.DecodeRecord(v, l.OldTTLMillis)
+		if err == nil {
+			counted.Count(r.Computer, r.CountedBytes(), 1)
+		}
+		return err
+	})
+	if err != nil || len(counted.Held) != len(l.computers.Held) {
+		return errors.Join(err, errComputers)
+	}
+	for _, t := range counted.Held {
+		if l.computers.Of(t.Computer) != t.Totals {
+			return errComputers
+		}
+	}
+	return nil
+}
+
+var errComputers = fmt.Errorf("the totals of the home computers are wrong: %w", storage.ErrDamaged)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/overlay"
 	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
@@ -55,13 +56,13 @@ func loggedChanges(t *testing.T, s *Store) []func() error {
 		},
 		func() error {
 			_, received, err := s.Hooks().Reserve()
-			return errors.Join(err, home.Add(ctx, storage.Delivery{ID: fixtureDelivery(3), Hook: storage.Hook(ownerOf("other")), Received: received, Sealed: []byte("logged")}))
+			return errors.Join(err, home.Add(ctx, storage.Delivery{ID: fixtureDelivery(3), Hook: storage.Hook(format.OwnerOf("other")), Received: received, Sealed: []byte("logged")}))
 		},
 		func() error { _, err := home.Remove(ctx, []string{fixtureDelivery(2)}); return err },
-		func() error { return home.Register(ctx, []storage.Hook{storage.Hook(ownerOf("other"))}) },
+		func() error { return home.Register(ctx, []storage.Hook{storage.Hook(format.OwnerOf("other"))}) },
 		func() error {
 			return s.Transfer().Copy(ctx, otherStore(), []storage.ReadEnvelope{{Content: []byte("copied"),
-				Position: 5, Copies: []storage.KeptCopy{{Owner: storage.Name(ownerOf("gus"))}}, Received: createdAt(), Left: time.Hour}})
+				Position: 5, Copies: []storage.KeptCopy{{Owner: storage.Name(format.OwnerOf("gus"))}}, Received: createdAt(), Left: time.Hour}})
 		},
 		func() error {
 			s.opts.Clock.(*clock.Fake).Advance(time.Minute) // ann's short-lived message
@@ -98,10 +99,10 @@ func contentWithRedo(t *testing.T, path string) (lines []string) {
 			switch {
 			case v == nil:
 				return walk(fmt.Sprintf("%s/%q", at, k), b.Bucket(k))
-			case bytes.Equal(k, redoKey) || bytes.Equal(k, headSumKey):
+			case bytes.Equal(k, format.RedoKey) || bytes.Equal(k, format.HeadSumKey):
 				lines = append(lines, fmt.Sprintf("%s/%q has %d bytes", at, k, len(v)))
 			default:
-				lines = append(lines, fmt.Sprintf("%s/%q = %x %d %x", at, k, v[:min(len(v), 100)], len(v), checksum(v)))
+				lines = append(lines, fmt.Sprintf("%s/%q = %x %d %x", at, k, v[:min(len(v), 100)], len(v), format.Checksum(v)))
 			}
 			return nil
 		})
@@ -112,14 +113,14 @@ func contentWithRedo(t *testing.T, path string) (lines []string) {
 
 const redoFormatAdvice = "increase redoVersion, and keep reading the old version"
 
-func redoFixtureName() string { return fmt.Sprintf("version%d-crashed.db.gz", redoVersion) }
+func redoFixtureName() string { return fmt.Sprintf("version%d-crashed.db.gz", format.RedoVersion) }
 
 // TestRedoFormatHasAFixture is TestFormatHasAFixture for a file with a redo log.
 func TestRedoFormatHasAFixture(t *testing.T) {
 	crashed, name := writeRedoFixture(t), redoFixtureName()
 	if _, err := os.Stat(filepath.Join("testdata", name)); err != nil {
 		if os.Getenv("HOLDMAIL_WRITE_FIXTURES") == "" {
-			t.Fatalf("version %d of the file has no fixture: run this test with HOLDMAIL_WRITE_FIXTURES=1, and add a test that opens it: %v", redoVersion, err)
+			t.Fatalf("version %d of the file has no fixture: run this test with HOLDMAIL_WRITE_FIXTURES=1, and add a test that opens it: %v", format.RedoVersion, err)
 		}
 		pack(t, crashed, name)
 	}
@@ -139,15 +140,15 @@ func TestTheSectorsOfARedoLogAreThoseOfTheFixture(t *testing.T) {
 	raw, err := os.ReadFile(path)
 	must(t, err)
 	must(t, viewClosed(path, lockTimeout, func(tx *layered.Tx) error {
-		secret := tx.Bucket(headBucket).Get(secretKey)
-		named, _ := decodeRedoHead(tx.Bucket(headBucket).Get(redoKey))
-		place := redo.Place{ID: named.id, Offset: redoOffset(tx), Bytes: named.bytes}
-		found := redo.Read(bytes.NewReader(raw), place, secret, named.commit)
+		secret := tx.Bucket(format.HeadBucket).Get(format.SecretKey)
+		named, _ := format.DecodeRedoHead(tx.Bucket(format.HeadBucket).Get(format.RedoKey))
+		place := redo.Place{ID: named.ID, Offset: format.RedoOffset(tx), Bytes: named.Bytes}
+		found := redo.Read(bytes.NewReader(raw), place, secret, named.Commit)
 		w, _ := redo.New(secret, place.Bytes)
 		w.ID = place.ID
 		written := make(bufferAt, place.Bytes)
 		for _, record := range found.Records {
-			must(t, w.Append(written, named.commit, record))
+			must(t, w.Append(written, named.Commit, record))
 		}
 		written = bytes.TrimRight(written, "\x00")
 		if len(found.Records) == 0 || !bytes.HasPrefix(raw[place.Offset:], written) {
@@ -245,7 +246,7 @@ func wantLoggedChanges(t *testing.T, s *Store) {
 			t.Errorf("delivery %d is %q, %v; want %q", n, sealed, err, want)
 		}
 	}
-	if hooks, err := home.Registered(ctx); err != nil || !slices.Equal(hooks, []storage.Hook{storage.Hook(ownerOf("other"))}) {
+	if hooks, err := home.Registered(ctx); err != nil || !slices.Equal(hooks, []storage.Hook{storage.Hook(format.OwnerOf("other"))}) {
 		t.Errorf("the hooks are %x, %v; want only the other one", hooks, err)
 	}
 	s.opts.Clock.(*clock.Fake).Advance(10 * time.Minute)

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
@@ -49,7 +50,7 @@ func (h *Hooks) others(ctx context.Context) (n int, err error) {
 // registrationPages estimates the pages for the given number of hooks. bbolt adds half of its
 // size to each, and one branch for about a hundred leaves.
 func registrationPages(hooks int) int64 {
-	return int64(hooks)*2*int64(len(storage.Hook{})+len(storage.Computer{})+sumBytes)/pageBytes + 8
+	return int64(hooks)*2*int64(len(storage.Hook{})+len(storage.Computer{})+format.SumBytes)/pageBytes + 8
 }
 
 // Registered returns the registered hooks, sorted.
@@ -74,9 +75,9 @@ func (t *Transfer) Registrations(context.Context) (all []storage.Registration, e
 
 // registered returns the registered hooks, without those that are damaged. Their home computers register them again.
 func registered(tx *layered.Tx) (all []storage.Registration, err error) {
-	first := firstComputer(tx)
-	err = treeOf(tx, registrationBucket).ForEach(func(k, v []byte) error {
-		if checkRegistration(k, v) != nil {
+	first := format.FirstComputer(tx)
+	err = format.TreeOf(tx, format.RegistrationBucket).ForEach(func(k, v []byte) error {
+		if format.CheckRegistration(k, v) != nil {
 			return nil
 		}
 		r := storage.Registration{Hook: storage.Hook(k)}
@@ -86,17 +87,6 @@ func registered(tx *layered.Tx) (all []storage.Registration, err error) {
 		return nil
 	})
 	return all, err
-}
-
-func checkRegistration(hook, computer []byte) error {
-	if len(hook) != len(storage.Hook{}) {
-		return fmt.Errorf("a registered hook of %d bytes: %w", len(hook), errDamaged)
-	}
-	if len(computer) == 0 { // an older version did not know the computer
-		return nil
-	}
-	_, err := sizedValue(hook, computer, len(storage.Computer{}))
-	return err
 }
 
 // register replaces the registered hooks, all of them or the hooks of one home computer. An older version registered hooks
@@ -116,7 +106,7 @@ func (h *Hooks) register(t *txn, hooks []storage.Hook) error {
 		claims = claims || taken && of == storage.Computer{}
 	}
 	if claims {
-		t.hooks.computers.claim(own)
+		t.hooks.computers.Claim(own)
 		maps.DeleteFunc(all, func(_ storage.Hook, of storage.Computer) bool { return of == storage.Computer{} })
 	}
 	for _, hook := range hooks {
@@ -146,20 +136,20 @@ func (t *txn) putRegistered(before []storage.Registration, after map[storage.Hoo
 		of, ok := after[r.Hook]
 		same = same && ok && of == r.Computer
 	}
-	if same && treeOf(t.tx, registrationBucket).ForEach(checkRegistration) == nil {
+	if same && format.TreeOf(t.tx, format.RegistrationBucket).ForEach(format.CheckRegistration) == nil {
 		return nil
 	}
-	if err := t.tx.Top().DeleteBucket(registrationBucket); err != nil {
+	if err := t.tx.Top().DeleteBucket(format.RegistrationBucket); err != nil {
 		return err
 	}
-	b, err := t.tx.Top().CreateBucket(registrationBucket)
+	b, err := t.tx.Top().CreateBucket(format.RegistrationBucket)
 	if err != nil {
 		return err
 	}
-	b.Fill(appendFill)
+	b.Fill(format.AppendFill)
 	for _, hook := range slices.SortedFunc(maps.Keys(after), func(a, b storage.Hook) int { return bytes.Compare(a[:], b[:]) }) {
 		of := after[hook]
-		if err := b.Put(hook[:], withSum(hook[:], of[:])); err != nil {
+		if err := b.Put(hook[:], format.WithSum(hook[:], of[:])); err != nil {
 			return err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/pagecache"
 	"github.com/holdmail/holdmail/storage/internal/ids"
@@ -256,13 +257,13 @@ func (s *Store) resume(db *bbolt.DB, before os.FileInfo) error {
 // checkUnchanged returns an error unless tx is the last acknowledged commit, or the one after it, whose
 // outcome was unknown.
 func (s *Store) checkUnchanged(tx *layered.Tx) error {
-	if !bytes.Equal(tx.Bucket(headBucket).Get(secretKey), s.names.Secret[:ids.SecretBytes]) {
+	if !bytes.Equal(tx.Bucket(format.HeadBucket).Get(format.SecretKey), s.names.Secret[:ids.SecretBytes]) {
 		return errReplaced
 	}
 	switch last, found := s.writer.committed, tx.ID(); {
 	case last == 0: // replaceFile has put another file in its place
 	case found < last:
-		return fmt.Errorf("the disk has lost commits that it had confirmed: the last is %d, and it should be %d: %w", found, last, errDamaged)
+		return fmt.Errorf("the disk has lost commits that it had confirmed: the last is %d, and it should be %d: %w", found, last, storage.ErrDamaged)
 	case found > last+1:
 		return errors.New("another process has changed the file: restart the relay")
 	}
@@ -289,7 +290,7 @@ const skippedIDs = 1 << 20
 func (s *Store) skipUsedIDs() error {
 	results := make([]error, 1)
 	_, err := s.writer.tryCommit([]*task{{work: func(t *txn) error {
-		return t.mail.records.SetSequence(t.mail.records.Sequence() + skippedIDs)
+		return format.SkipIDs(t.tx, skippedIDs)
 	}}}, results)
 	return errors.Join(err, results[0])
 }

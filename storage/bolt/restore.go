@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/durable"
@@ -160,21 +160,16 @@ func (r *Restoration) check(ctx context.Context, o Options) (err error) {
 // savedAt returns the time of the last commit, or zero if the clock was not synchronised.
 func savedAt(path string) (saved time.Time, err error) {
 	err = viewClosed(path, lockTimeout, func(tx *layered.Tx) error {
-		saved = age.WallTime(tx.Bucket(headBucket).Get(clockKey))
+		saved = age.WallTime(tx.Bucket(format.HeadBucket).Get(format.ClockKey))
 		return nil
 	})
 	return saved, err
 }
 
-// skipIDs makes sure that new messages get no id that was used after the backup. Wallets remember the
-// ids that they have seen, and would ignore a new message. Nobody may know how many ids were used, or
-// how often this backup was restored, so the store continues at a random place far ahead.
+// format.SkipIDs makes sure that new messages get no id that was used after the backup. Wallets remember the
+// ids that they have seen, and would ignore a new message.
 func (s *Store) skipIDs(ctx context.Context) error {
-	return s.writer.do(ctx, &task{work: func(t *txn) error { return jumpAhead(t.mail.records) }})
-}
-
-func jumpAhead(mail tree) error {
-	return mail.SetSequence(mail.Sequence() + 1<<47 + rand.Uint64N(1<<47))
+	return s.writer.do(ctx, &task{work: func(t *txn) error { return format.JumpAhead(t.tx) }})
 }
 
 // Replace puts the backup in the place of the store. The store is not lost: Replace returns its new
@@ -262,7 +257,7 @@ func (r *Restoration) compare(ctx context.Context, backup *Store) error {
 	}
 	return backup.view(func(old *layered.Tx) error {
 		err := viewClosed(r.path, lockTimeout, func(now *layered.Tx) error { return r.compareMail(backup, old, now) })
-		if errors.Is(err, errDamaged) {
+		if errors.Is(err, storage.ErrDamaged) {
 			r.Known, r.Returning, r.Newer = false, nil, 0
 			r.Unusable = judge(ctx, r.path, boltfile.Store, err)
 			return nil
@@ -273,26 +268,26 @@ func (r *Restoration) compare(ctx context.Context, backup *Store) error {
 
 // compareMail sets Known, Returning and Newer, if both are states of the same store.
 func (r *Restoration) compareMail(backup *Store, old, now *layered.Tx) error {
-	if err := checkHead(now); err != nil { // the secret may be damaged
+	if err := format.CheckHead(now); err != nil { // the secret may be damaged
 		return err
 	}
-	if !bytes.Equal(old.Bucket(headBucket).Get(secretKey), now.Bucket(headBucket).Get(secretKey)) {
+	if !bytes.Equal(old.Bucket(format.HeadBucket).Get(format.SecretKey), now.Bucket(format.HeadBucket).Get(format.SecretKey)) {
 		return nil // the backup is of another store
 	}
 	r.Known = true
-	mail, present := treeOf(old, mailIndexBucket), treeOf(now, mailIndexBucket)
+	mail, present := format.TreeOf(old, format.MailIndexBucket), format.TreeOf(now, format.MailIndexBucket)
 	log := backup.mailLog(old, backup.age.Age())
 	err := mail.ForEach(func(k, _ []byte) error {
-		if _, ok := mailLayout.totalsOwner(k); ok || present.Get(k) != nil {
+		if _, ok := format.MailLayout.TotalsOwner(k); ok || present.Get(k) != nil {
 			return nil
 		}
-		o, key := owner(k), k[len(owner{}):]
+		o, key := format.Owner(k), k[len(format.Owner{}):]
 		record, _, err := log.record(key)
 		if err == nil && !log.expired(key, record) {
 			r.Returning = append(r.Returning, Returning{
-				ID:       backup.names.ID(o, sequenceOf(key)),
-				Received: time.UnixMilli(record.receivedMillis),
-				Bytes:    int64(record.size),
+				ID:       backup.names.ID(o, format.SequenceOf(key)),
+				Received: time.UnixMilli(record.ReceivedMillis),
+				Bytes:    int64(record.Size),
 			})
 		}
 		return err
@@ -301,7 +296,7 @@ func (r *Restoration) compareMail(backup *Store, old, now *layered.Tx) error {
 		return err
 	}
 	return present.ForEach(func(k, _ []byte) error {
-		if _, ok := mailLayout.totalsOwner(k); !ok && mail.Get(k) == nil {
+		if _, ok := format.MailLayout.TotalsOwner(k); !ok && mail.Get(k) == nil {
 			r.Newer++
 		}
 		return nil

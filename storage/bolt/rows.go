@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/table"
@@ -24,48 +24,23 @@ type Rows struct{ store *Store }
 // Rows returns the store's rows.
 func (s *Store) Rows() *Rows { return &Rows{s} }
 
-func rowsOf(tx *layered.Tx) tree { return treeOf(tx, optionalBucket).Bucket(rowBucket) }
-
-func encodeRow(key, value []byte) []byte {
-	b := make([]byte, 0, 4+len(value))
-	return append(binary.BigEndian.AppendUint32(b, checksum(key)^checksum(value)), value...)
-}
-
-var errRow = fmt.Errorf("a row does not match its checksum: %w", errDamaged)
-
-// decodeRow returns the value in b, which encodeRow has made, or nil if b is nil.
-func decodeRow(key, b []byte) ([]byte, error) {
-	switch {
-	case b == nil:
-		return nil, nil
-	case len(b) <= 4 || binary.BigEndian.Uint32(b) != checksum(key)^checksum(b[4:]):
-		return nil, errRow
-	}
-	return b[4:], nil
-}
-
-func checkRow(key, b []byte) error {
-	if value, _ := decodeRow(key, b); value == nil {
-		return errRow
-	}
-	return nil
-}
-
 // value returns the value of a row, which is valid until the transaction ends.
 func (r *Rows) value(rows tree, key string) ([]byte, error) {
-	value, err := decodeRow([]byte(key), rows.Get([]byte(key)))
+	value, err := format.DecodeRow([]byte(key), rows.Get([]byte(key)))
 	if err != nil {
 		r.damaged([]byte(key), err)
 	}
 	return value, err
 }
 
-func (r *Rows) damaged(key []byte, err error) { r.store.damaged(kindOf(rowBucket).entryName(key), err) }
+func (r *Rows) damaged(key []byte, err error) {
+	r.store.damaged(format.KindOf(format.RowBucket).EntryName(key), err)
+}
 
 // Get implements storage.Rows.
 func (r *Rows) Get(_ context.Context, key string) (value []byte, err error) {
 	err = r.store.view(func(tx *layered.Tx) error {
-		found, err := r.value(rowsOf(tx), key)
+		found, err := r.value(format.RowsOf(tx), key)
 		value = bytes.Clone(found)
 		return err
 	})
@@ -78,7 +53,7 @@ func (r *Rows) Get(_ context.Context, key string) (value []byte, err error) {
 // Range implements storage.Rows. If a page is damaged, it goes on behind it.
 func (r *Rows) Range(ctx context.Context, from, to string, limit int) (found []storage.Row, err error) {
 	err = r.store.view(func(tx *layered.Tx) error {
-		rows := rowsOf(tx)
+		rows := format.RowsOf(tx)
 		for at := []byte(from); at != nil && string(at) < to; at = r.store.keyBehind(rows, at) {
 			err := guard.Do(func() error {
 				c := rows.Cursor()
@@ -103,9 +78,9 @@ func (r *Rows) Range(ctx context.Context, from, to string, limit int) (found []s
 
 // appendRow appends a copy of a row, unless it is damaged.
 func (r *Rows) appendRow(rows []storage.Row, key, b []byte) []storage.Row {
-	value, _ := decodeRow(key, b)
+	value, _ := format.DecodeRow(key, b)
 	if value == nil {
-		r.damaged(key, errRow)
+		r.damaged(key, format.ErrRow)
 		return rows
 	}
 	return append(rows, storage.Row{Key: string(key), Value: bytes.Clone(value)})
@@ -137,7 +112,7 @@ func isLocal(c storage.RowChange) bool {
 
 // change checks everything before it writes, because the writer commits what a refused task has written.
 func (r *Rows) change(t *txn, c storage.RowChange) error {
-	rows := rowsOf(t.tx)
+	rows := format.RowsOf(t.tx)
 	for _, want := range c.Expect {
 		if got, err := r.value(rows, want.Key); err != nil || !bytes.Equal(got, want.Value) {
 			return cmp.Or(err, storage.ErrChanged)
@@ -152,7 +127,7 @@ func (r *Rows) change(t *txn, c storage.RowChange) error {
 		if row.Value == nil {
 			err = rows.Delete(key)
 		} else {
-			err = rows.Put(key, encodeRow(key, row.Value))
+			err = rows.Put(key, format.EncodeRow(key, row.Value))
 		}
 		if err != nil {
 			return err

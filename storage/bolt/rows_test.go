@@ -38,8 +38,8 @@ func TestDamageInOneRowCostsOneRow(t *testing.T) {
 	}
 	for path, want := range map[string]int{path: 1, path + ".new": 0} {
 		s := mustOpen(t, path, smallOptions())
-		if _, damaged, err := s.Check(t.Context(), func(int64) {}); len(damaged) != want || err != nil {
-			t.Errorf("Check = %q, %v; want %d lines", damaged, err, want)
+		if _, damaged := mustCheck(t, s); len(damaged) != want {
+			t.Errorf("Check = %q; want %d lines", damaged, want)
 		}
 		if got, err := s.Rows().Range(t.Context(), "a", "z", 9); !reflect.DeepEqual(got, []storage.Row{rows[0], rows[2]}) {
 			t.Errorf("Range = %q, %v; want the first and the third row", got, err)

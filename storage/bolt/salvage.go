@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
@@ -75,7 +76,7 @@ func salvage(ctx context.Context, from, to string, o Options, lost func(string))
 	}
 	s.addRedo()
 	if err := s.create(to, o); err != nil {
-		if errors.Is(err, errDamaged) { // the damage is in the new file, which is gone
+		if errors.Is(err, storage.ErrDamaged) { // the damage is in the new file, which is gone
 			return done, err
 		}
 		return done, judge(ctx, to, boltfile.Copy, err)
@@ -85,7 +86,7 @@ func salvage(ctx context.Context, from, to string, o Options, lost func(string))
 
 // nothingToSalvage returns the verdict on a file in which neither a head nor a record was found.
 func nothingToSalvage(ctx context.Context, path string) error {
-	err := judge(ctx, path, boltfile.Copy, errNoHead)
+	err := judge(ctx, path, boltfile.Copy, format.ErrNoHead)
 	if v, ok := errors.AsType[*boltfile.Verdict](err); ok && v.Fault == boltfile.Damaged {
 		v.Remedy = "nothing in this file looks like a holdmail store, so restore a backup, or move the file away to start a new store"
 	} else if ok && v.Fault == boltfile.BadDisk {
@@ -179,44 +180,44 @@ func (s *salvager) findHead() {
 }
 
 func (s *salvager) isWhole(head pages.Tree) bool {
-	var h headSum
+	var h format.HeadSum
 	err := s.file.Walk(s.ctx, head, pages.Visitor{
-		Element: func(e pages.Element) error { return h.add(e.Key, e.Value) },
+		Element: func(e pages.Element) error { return h.Add(e.Key, e.Value) },
 		Damaged: func(_, _ []byte, err error) error { return err },
 	})
-	return err == nil && h.err() == nil
+	return err == nil && h.Err() == nil
 }
 
 // readVersion finds out which buckets the old store must have. A newer one may have records that nobody here could copy
 // or report.
 func (s *salvager) readVersion() (err error) {
-	s.version, err = parseVersion(string(s.value(s.head, schemaKey)))
-	if errors.Is(err, errDamaged) || errors.Is(err, errNewer) && s.headDamaged {
-		s.version, err = schemaVersion, nil
+	s.version, err = format.ParseVersion(string(s.value(s.head, format.SchemaKey)))
+	if errors.Is(err, storage.ErrDamaged) || errors.Is(err, format.ErrNewer) && s.headDamaged {
+		s.version, err = format.Version, nil
 	}
 	return err
 }
 
 // open returns the bucket of a kind, or a missing tree if there is none to read. If the old store should have the
 // bucket, open reports the loss.
-func (s *salvager) open(k kind) (t pages.Tree, lost bool) {
-	t, err := k.path.read(s.file, s.root)
-	if err == nil || errors.Is(err, errNoBucket) && !k.isIn(s.version) {
+func (s *salvager) open(k format.Kind) (t pages.Tree, lost bool) {
+	t, err := k.Path.Read(s.file, s.root)
+	if err == nil || errors.Is(err, format.ErrNoBucket) && !k.IsIn(s.version) {
 		return t, false
 	}
-	s.lost(fmt.Sprintf("the page that leads to all %s: %v", k.name, err))
+	s.lost(fmt.Sprintf("the page that leads to all %s: %v", k.Name, err))
 	return t, true
 }
 
-func (s *salvager) headOf(root pages.Tree) pages.Tree { return s.bucket(root, headBucket) }
+func (s *salvager) headOf(root pages.Tree) pages.Tree { return s.bucket(root, format.HeadBucket) }
 
 // ageMillis returns how old the store was in a state, in milliseconds and at least 1, or 0 if its head cannot be read.
 func (s *salvager) ageMillis(head pages.Tree) uint64 {
-	if len(s.value(head, secretKey)) != ids.SecretBytes {
+	if len(s.value(head, format.SecretKey)) != ids.SecretBytes {
 		return 0
 	}
-	if clock := s.value(head, clockKey); len(clock) >= 8 {
-		return uint64(millis(clock).Milliseconds()) + 1
+	if clock := s.value(head, format.ClockKey); len(clock) >= 8 {
+		return uint64(format.Millis(clock).Milliseconds()) + 1
 	}
 	return 1
 }
@@ -278,17 +279,17 @@ func (s *salvager) copyHead(path string, head pages.Tree) error {
 		return err
 	}
 	err = updateHead(db, func(tx *layered.Tx) error {
-		to := tx.Bucket(headBucket)
-		if err := s.copyClock(to, s.value(head, clockKey)); err != nil {
+		to := tx.Bucket(format.HeadBucket)
+		if err := s.copyClock(to, s.value(head, format.ClockKey)); err != nil {
 			return err
 		}
-		if c := s.value(head, computersKey); len(c) >= len(storage.Computer{}) {
-			if err := to.Put(computersKey, c[:len(storage.Computer{})]); err != nil {
+		if c := s.value(head, format.ComputersKey); len(c) >= len(storage.Computer{}) {
+			if err := to.Put(format.ComputersKey, c[:len(storage.Computer{})]); err != nil {
 				return err
 			}
 		}
-		if secret := s.value(head, secretKey); len(secret) == ids.SecretBytes {
-			return to.Put(secretKey, secret)
+		if secret := s.value(head, format.SecretKey); len(secret) == ids.SecretBytes {
+			return to.Put(format.SecretKey, secret)
 		}
 		return nil
 	})
@@ -304,17 +305,17 @@ func (s *salvager) copyClock(head tree, saved []byte) error {
 		s.lost("the age of the store, so mail expires late")
 		return nil
 	}
-	return head.Put(clockKey, saved)
+	return head.Put(format.ClockKey, saved)
 }
 
 // copyOthers copies the kinds that are not part of a log.
 func (s *salvager) copyOthers() error {
-	for _, k := range kinds() {
-		if k.role != standalone && k.role != duringTransfer {
+	for _, k := range format.Kinds() {
+		if k.Role != format.Standalone && k.Role != format.DuringTransfer {
 			continue
 		}
 		t, _ := s.open(k)
-		if err := s.copyEntries(s.to.opts.withPolicyCheck(k), k.path, t); err != nil {
+		if err := s.copyEntries(k.WithPolicyCheck(s.to.opts.CheckPolicy), k.Path, t); err != nil {
 			return err
 		}
 	}
@@ -322,33 +323,33 @@ func (s *salvager) copyOthers() error {
 }
 
 // copyEntries copies the whole entries of t into the bucket at path, and reports the others.
-func (s *salvager) copyEntries(k kind, path bucketPath, t pages.Tree) error {
+func (s *salvager) copyEntries(k format.Kind, path format.Path, t pages.Tree) error {
 	return s.walk(k, t, func(e pages.Element) error {
-		if e.Bucket != nil && k.role == duringTransfer && len(path) == len(k.path) {
+		if e.Bucket != nil && k.Role == format.DuringTransfer && len(path) == len(k.Path) {
 			return s.copyEntries(k, append(slices.Clip(path), e.Key), *e.Bucket)
 		}
-		if err := k.check(e.Key, e.Value); err != nil {
-			s.lost(fmt.Sprintf("%s: %v", k.entryName(e.Key), err))
+		if err := k.Check(e.Key, e.Value); err != nil {
+			s.lost(fmt.Sprintf("%s: %v", k.EntryName(e.Key), err))
 			return nil
 		}
 		return s.add(len(e.Value), func(t *txn) error {
-			if err := path.create(t.tx); err != nil {
+			if err := path.Create(t.tx); err != nil {
 				return err
 			}
-			return path.find(t.tx).Put(e.Key, e.Value)
+			return path.Find(t.tx).Put(e.Key, e.Value)
 		})
 	})
 }
 
 // walk calls element for each entry of t that can be read, and reports the parts that cannot. t may be missing.
-func (s *salvager) walk(k kind, t pages.Tree, element func(pages.Element) error) error {
+func (s *salvager) walk(k format.Kind, t pages.Tree, element func(pages.Element) error) error {
 	if t.Missing() {
 		return nil
 	}
 	return s.file.Walk(s.ctx, t, pages.Visitor{
 		Element: element,
 		Damaged: func(_, _ []byte, err error) error {
-			s.lost(fmt.Sprintf("a part of the %s: %v", k.name, err))
+			s.lost(fmt.Sprintf("a part of the %s: %v", k.Name, err))
 			return nil
 		},
 	})

@@ -19,6 +19,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 )
@@ -167,7 +168,7 @@ func testSalvageWithoutBranches(t *testing.T, o Options) {
 	got, lost := mustSalvage(t, path)
 	for id, want := range letters {
 		// The body of a large message has a branch of its own.
-		if !bytes.Equal(got[id], want) && (got[id] != nil || len(want) < pieceBytes) {
+		if !bytes.Equal(got[id], want) && (got[id] != nil || len(want) < format.PieceBytes) {
 			t.Errorf("message %s is missing", id)
 		}
 	}
@@ -360,7 +361,7 @@ func TestPagesInAWrongPlaceCostOnlyWhatWasThere(t *testing.T) {
 		if _, err := s.writer.space.File().WriteAt(page, int64(place)*pageBytes); err != nil {
 			t.Fatal(err)
 		}
-		if _, found, err := s.Check(t.Context(), func(int64) {}); len(found) == 0 && err == nil && place != other {
+		if found, err := s.CheckAll(t.Context(), noProgress); len(found.Damaged) == 0 && err == nil && place != other {
 			t.Errorf("seed %d: nobody notices page %d in the place of page %d", seed, other, place)
 		}
 		useDamaged(t, s, seed, letters)
@@ -393,7 +394,7 @@ func useDamaged(t *testing.T, s *Store, seed uint64, letters map[string][]byte) 
 	}
 	_ = s.Mailbox().Ready(t.Context())
 	_, _ = s.Figures(t.Context())
-	_, _, _ = s.Check(t.Context(), func(int64) {})
+	_, _ = s.CheckAll(t.Context(), func(int64) {})
 	_ = s.Close()
 }
 
@@ -472,8 +473,8 @@ func TestSalvageCopiesARecordWithAWrongFlagForSharing(t *testing.T) {
 			s.mustDeliver(t, letter(3), "hook")
 		}
 	})
-	for _, bucket := range [][]byte{logBucket, hookLogBucket} {
-		path := writeStore(t, flipFirst(t, raw, bucket, 0, flagShared))
+	for _, bucket := range [][]byte{format.LogBucket, format.HookLogBucket} {
+		path := writeStore(t, flipFirst(t, raw, bucket, 0, format.FlagShared))
 		var lost []string
 		done, err := Salvage(t.Context(), path, path+".new", everyKindOptions(), func(what string) { lost = append(lost, what) })
 		if err != nil || done.Held.Messages != 2 || done.Deliveries.Deliveries != 2 || len(lost) != 1 {
@@ -484,7 +485,7 @@ func TestSalvageCopiesARecordWithAWrongFlagForSharing(t *testing.T) {
 
 func TestSalvageNamesADeliveryWithoutAHook(t *testing.T) {
 	raw := fileOf(t, func(s *Store) { s.mustDeliver(t, letter(3), "hook") })
-	raw = flipFirst(t, flipFirst(t, raw, hookLogBucket, 0, flagShared), hookLogBucket, 16, 1)
+	raw = flipFirst(t, flipFirst(t, raw, format.HookLogBucket, 0, format.FlagShared), format.HookLogBucket, 16, 1)
 	if _, lost := salvageFile(t, raw); len(lost) != 1 || !strings.HasPrefix(lost[0], "delivery ") {
 		t.Errorf("Salvage has lost %q, want the delivery", lost)
 	}
@@ -493,7 +494,7 @@ func TestSalvageNamesADeliveryWithoutAHook(t *testing.T) {
 // flipEntryKey returns the file with a changed bit in the key of ann's first entry.
 func flipEntryKey(t *testing.T, raw []byte, at int) []byte {
 	return changeStore(t, raw, func(tx *bbolt.Tx) error {
-		index, key := tx.Bucket(mailIndexBucket), entryKey(ownerOf("ann"), sequenceKey(1))
+		index, key := tx.Bucket(format.MailIndexBucket), format.EntryKey(format.OwnerOf("ann"), format.SequenceKey(1))
 		wrong, value := bytes.Clone(key), bytes.Clone(index.Get(key))
 		wrong[at] ^= 4
 		return errors.Join(index.Delete(key), index.Put(wrong, value))
@@ -510,7 +511,7 @@ func TestSalvageCopiesMailThatTheIndexAndTheRecordDisagreeAbout(t *testing.T) {
 		})
 		files := map[string][]byte{"sequence in the index": flipEntryKey(t, raw, 39), "owner in the index": flipEntryKey(t, raw, 5)}
 		if len(to) == 1 {
-			files["owner in the record"] = flipFirst(t, raw, logBucket, recordHeadBytes+8, 1)
+			files["owner in the record"] = flipFirst(t, raw, format.LogBucket, format.RecordHeadBytes+8, 1)
 		}
 		for name, damaged := range files {
 			got, lost := mustSalvage(t, writeStore(t, damaged))
@@ -528,7 +529,7 @@ func TestSalvageNamesALostMessageBesideOneThatItRecovers(t *testing.T) {
 		s.mustAdd(t, letter(1), "ann")
 		id = s.mustAdd(t, letter(2), "ann")[0]
 	})
-	raw = changeStore(t, flipEntryKey(t, raw, 39), func(tx *bbolt.Tx) error { return tx.Bucket(logBucket).Put(sequenceKey(2), []byte("cut")) })
+	raw = changeStore(t, flipEntryKey(t, raw, 39), func(tx *bbolt.Tx) error { return tx.Bucket(format.LogBucket).Put(format.SequenceKey(2), []byte("cut")) })
 	if got, lost := mustSalvage(t, writeStore(t, raw)); len(got) != 1 || len(lost) != 2 || lost[1] != "message "+id {
 		t.Errorf("%d messages, and lost %q; want 1, the entry, and message %s", len(got), lost, id)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
@@ -13,7 +14,7 @@ import (
 
 // indexKey is the key of an entry in the index of the mail.
 type indexKey struct {
-	owner    owner
+	owner    format.Owner
 	sequence uint64
 }
 
@@ -23,13 +24,13 @@ func (l *salvagedLog) compareIndex() error {
 	if err != nil {
 		return err
 	}
-	inIndex := map[uint64][]owner{}
+	inIndex := map[uint64][]format.Owner{}
 	for _, p := range missing {
 		inIndex[p.sequence] = append(inIndex[p.sequence], p.owner)
 	}
 	var added []indexKey // copies without an entry
 	for _, key := range l.unlisted {
-		more, err := l.copyUnlisted(key, inIndex[sequenceOf(key)])
+		more, err := l.copyUnlisted(key, inIndex[format.SequenceOf(key)])
 		if err != nil {
 			return err
 		}
@@ -48,16 +49,16 @@ func (l *salvagedLog) compareIndex() error {
 func (l *salvagedLog) missingEntries() (missing []indexKey, err error) {
 	err = l.file.Walk(l.ctx, l.index, pages.Visitor{
 		Element: func(e pages.Element) error {
-			if len(e.Key) != len(owner{})+l.keyBytes {
+			if len(e.Key) != len(format.Owner{})+l.keyBytes {
 				l.lost("an entry in the index of the mail, and perhaps its message")
 				return nil
 			}
-			if _, isTotals := l.layout.totalsOwner(e.Key); isTotals {
+			if _, isTotals := l.layout.TotalsOwner(e.Key); isTotals {
 				return nil
 			}
 			return l.to.view(func(tx *layered.Tx) error {
-				if tx.Bucket(l.layout.index).Get(e.Key) == nil {
-					missing = append(missing, indexKey{owner(e.Key), sequenceOf(e.Key[len(owner{}):])})
+				if tx.Bucket(l.layout.Index).Get(e.Key) == nil {
+					missing = append(missing, indexKey{format.Owner(e.Key), format.SequenceOf(e.Key[len(format.Owner{}):])})
 				}
 				return nil
 			})
@@ -71,32 +72,32 @@ func (l *salvagedLog) missingEntries() (missing []indexKey, err error) {
 }
 
 // copyUnlisted copies a record for everyone who may have a copy of it. It returns the copies that the index lacks.
-func (l *salvagedLog) copyUnlisted(key []byte, inIndex []owner) (added []indexKey, err error) {
+func (l *salvagedLog) copyUnlisted(key []byte, inIndex []format.Owner) (added []indexKey, err error) {
 	e, _, _, errFind := l.file.Find(l.records, key)
-	r, errRead := l.read(e, l.bucket(l.records, bodyKey(key)))
+	r, errRead := l.read(e, l.bucket(l.records, format.BodyKey(key)))
 	owners := l.likelyOwners(r, inIndex)
-	if cmp.Or(errFind, errRead) != nil || len(owners) == 0 || sequenceOf(key) > l.records.Sequence {
+	if cmp.Or(errFind, errRead) != nil || len(owners) == 0 || format.SequenceOf(key) > l.records.Sequence {
 		l.lost(fmt.Sprintf("record %x of the messages, whose key or recipients are damaged", key))
 		return nil, nil
 	}
 	var copies []salvagedCopy
 	for _, o := range owners {
-		copies = append(copies, salvagedCopy{o, toNewOwner})
+		copies = append(copies, salvagedCopy{o, format.ToNewOwner})
 		if !slices.Contains(inIndex, o) {
-			added = append(added, indexKey{o, sequenceOf(key)})
-			l.lost("the entry of message " + l.to.names.ID(o, sequenceOf(key)) + " in the index of the mail: it is copied, even if it was removed")
+			added = append(added, indexKey{o, format.SequenceOf(key)})
+			l.lost("the entry of message " + l.to.names.ID(o, format.SequenceOf(key)) + " in the index of the mail: it is copied, even if it was removed")
 		}
 	}
 	return added, l.keep(r, copies)
 }
 
 // likelyOwners returns the owners of a record that the index disagrees with. Only a single owner has a checksum.
-func (l *salvagedLog) likelyOwners(r salvagedRecord, inIndex []owner) []owner {
-	owners := l.ownersOf(r.record, r.bucket)
-	if !r.shared && r.hasHeadSum && r.checkHead(r.key) == nil {
+func (l *salvagedLog) likelyOwners(r salvagedRecord, inIndex []format.Owner) []format.Owner {
+	owners := l.ownersOf(r.Record, r.bucket)
+	if !r.Shared && r.HasHeadSum && r.CheckHead(r.key) == nil {
 		return owners
 	}
-	if !r.shared && r.hasHeadSum && len(inIndex) > 0 {
+	if !r.Shared && r.HasHeadSum && len(inIndex) > 0 {
 		return inIndex
 	}
 	for _, o := range inIndex {
@@ -111,8 +112,8 @@ func (l *salvagedLog) likelyOwners(r salvagedRecord, inIndex []owner) []owner {
 // which has half of its key, and an id that never existed.
 func (l *salvagedLog) reportMissing(tx *layered.Tx, missing, added []indexKey) {
 	for _, p := range missing {
-		key := sequenceKey(p.sequence)
-		if tx.Bucket(l.layout.index).Get(entryKey(p.owner, key)) != nil {
+		key := format.SequenceKey(p.sequence)
+		if tx.Bucket(l.layout.Index).Get(format.EntryKey(p.owner, key)) != nil {
 			continue
 		}
 		i := slices.IndexFunc(added, func(a indexKey) bool { return a.owner == p.owner || a.sequence == p.sequence })
@@ -127,5 +128,5 @@ func (l *salvagedLog) reportMissing(tx *layered.Tx, missing, added []indexKey) {
 // isLost reports whether the old store may have a record that the new one lacks.
 func (l *salvagedLog) isLost(tx *layered.Tx, key []byte) bool {
 	_, ok, _, err := l.file.Find(l.records, key)
-	return (ok || err != nil || l.inGap(key)) && tx.Bucket(l.layout.records).Get(key) == nil
+	return (ok || err != nil || l.inGap(key)) && tx.Bucket(l.layout.Records).Get(key) == nil
 }

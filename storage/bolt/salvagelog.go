@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/internal/ids"
@@ -15,7 +17,7 @@ import (
 // salvagedLog is a log of a damaged store.
 type salvagedLog struct {
 	*salvager
-	layout       layout
+	layout       format.Layout
 	keyBytes     int
 	records      pages.Tree
 	index        pages.Tree // missing for deliveries
@@ -40,33 +42,33 @@ func (l *salvagedLog) inGap(key []byte) bool {
 }
 
 func (s *salvager) mailLog(head pages.Tree, o Options) *salvagedLog {
-	notes, _ := s.open(kindOf(noteBucket))
+	notes, _ := s.open(format.KindOf(format.NoteBucket))
 	records, index := s.countMail(s.root)
-	counted := s.totals(head, totalsKey)
+	counted := s.totals(head, format.TotalsKey)
 	if s.headDamaged || s.lostChanges {
 		counted = index
 	}
 	counted.whole = counted.whole && !s.lacksCommit
 	return &salvagedLog{
-		salvager: s, layout: mailLayout, keyBytes: 8,
+		salvager: s, layout: format.MailLayout, keyBytes: 8,
 		incomplete: !records.is(counted), mixed: !records.is(counted) && !index.is(counted),
-		index: s.bucket(s.root, mailIndexBucket), notes: notes,
-		oldTTLMillis: s.readOldTTLMillis(head, totalsKey, o.MessageTTL),
+		index: s.bucket(s.root, format.MailIndexBucket), notes: notes,
+		oldTTLMillis: s.readOldTTLMillis(head, format.TotalsKey, o.MessageTTL),
 	}
 }
 
 func (s *salvager) hookLog(head pages.Tree, o Options) *salvagedLog {
 	return &salvagedLog{
-		salvager: s, layout: hookLayout, keyBytes: len(ids.Delivery{}),
+		salvager: s, layout: format.HookLayout, keyBytes: len(ids.Delivery{}),
 		incomplete:   s.lacksCommit || !s.hasAllDeliveries(s.root, head),
-		oldTTLMillis: s.readOldTTLMillis(head, hookTotalsKey, o.HookTTL),
+		oldTTLMillis: s.readOldTTLMillis(head, format.HookTotalsKey, o.HookTTL),
 	}
 }
 
-// readOldTTLMillis returns when records without an expiry expire: see logState.
+// readOldTTLMillis returns when records without an expiry expire: see format.LogState.
 func (s *salvager) readOldTTLMillis(head pages.Tree, key []byte, ttl time.Duration) int64 {
-	if state, err := decodeState(s.value(head, key)); err == nil && state.oldTTLMillis > 0 {
-		return state.oldTTLMillis
+	if state, err := format.DecodeState(s.value(head, key)); err == nil && state.OldTTLMillis > 0 {
+		return state.OldTTLMillis
 	}
 	return ttl.Milliseconds()
 }
@@ -76,7 +78,7 @@ func (l *salvagedLog) copy() error {
 	if l.mixed {
 		l.lost("the list of the messages that wait: all that the file has are copied, so removed ones may come back, and others may be missing")
 	}
-	err := l.copyTree(kindOf(l.layout.records))
+	err := l.copyTree(format.KindOf(l.layout.Records))
 	if err == nil {
 		err = l.flush()
 	}
@@ -86,14 +88,14 @@ func (l *salvagedLog) copy() error {
 	if err == nil {
 		err = l.flush()
 	}
-	if err == nil && l.layout.indexed() {
-		err = cmp.Or(l.compareIndex(), l.walk(kindOf(noteBucket), l.notes, l.reportNote))
+	if err == nil && l.layout.Indexed() {
+		err = cmp.Or(l.compareIndex(), l.walk(format.KindOf(format.NoteBucket), l.notes, l.reportNote))
 	}
 	return err
 }
 
 // copyTree copies the records to which branches lead, and notes the gaps.
-func (l *salvagedLog) copyTree(k kind) error {
+func (l *salvagedLog) copyTree(k format.Kind) error {
 	var lost bool
 	if l.records, lost = l.open(k); lost {
 		l.gaps = []gap{{}}
@@ -104,15 +106,15 @@ func (l *salvagedLog) copyTree(k kind) error {
 	return l.file.Walk(l.ctx, l.records, pages.Visitor{
 		Element: func(e pages.Element) error {
 			switch {
-			case e.Bucket != nil && len(e.Key) == l.keyBytes+1, len(e.Key) > l.keyBytes && e.Key[0] >= expiryMark:
+			case e.Bucket != nil && len(e.Key) == l.keyBytes+1, len(e.Key) > l.keyBytes && e.Key[0] >= format.ExpiryMark:
 				return nil // a body, an expiry or totals
 			case e.Bucket != nil || len(e.Key) != l.keyBytes:
-				return l.damaged(e.Key, errDamaged)
+				return l.damaged(e.Key, storage.ErrDamaged)
 			}
 			return l.liveRecord(e)
 		},
 		Damaged: func(from, to []byte, err error) error {
-			l.lost(fmt.Sprintf("a part of the %s: %v", k.name, err))
+			l.lost(fmt.Sprintf("a part of the %s: %v", k.Name, err))
 			l.gaps = append(l.gaps, gap{bytes.Clone(from), bytes.Clone(to)})
 			return nil
 		},
@@ -121,7 +123,7 @@ func (l *salvagedLog) copyTree(k kind) error {
 
 // isLater reports whether a key was given out after the state that is copied.
 func (l *salvagedLog) isLater(key []byte) bool {
-	return !l.records.Missing() && sequenceOf(key) > l.records.Sequence
+	return !l.records.Missing() && format.SequenceOf(key) > l.records.Sequence
 }
 
 // mayBeUnreachable reports whether a record with this key may be waiting, although no branch leads to it.
@@ -147,7 +149,7 @@ func (l *salvagedLog) copyUnreachable() error {
 	}
 	return l.scanUnreachable(func(e pages.Element) (err error) {
 		if e.Bucket == nil && len(e.Key) == l.keyBytes && !tried[string(e.Key)] && !l.isCopied(e.Key) {
-			tried[string(e.Key)], err = l.unreachableRecord(e, bodies[string(bodyKey(e.Key))])
+			tried[string(e.Key)], err = l.unreachableRecord(e, bodies[string(format.BodyKey(e.Key))])
 		}
 		return err
 	})
@@ -173,13 +175,13 @@ func (l *salvagedLog) scanUnreachable(element func(pages.Element) error) error {
 	if err != nil {
 		return err
 	}
-	return l.scanLogs(l.layout.records, each)
+	return l.scanLogs(l.layout.Records, each)
 }
 
 // isCopied reports whether the new store has a record.
 func (l *salvagedLog) isCopied(key []byte) (has bool) {
 	_ = l.to.view(func(tx *layered.Tx) error { // after an error, the next commit fails too
-		has = tx.Bucket(l.layout.records).Get(key) != nil
+		has = tx.Bucket(l.layout.Records).Get(key) != nil
 		return nil
 	})
 	return has
@@ -187,52 +189,52 @@ func (l *salvagedLog) isCopied(key []byte) (has bool) {
 
 // salvagedRecord is a record whose body is whole.
 type salvagedRecord struct {
-	record
+	format.Record
 	key           []byte
 	content       []byte     // the body
 	bucket        pages.Tree // the body's bucket, if it has one
-	flagCorrected bool       // its flagShared was wrong
+	flagCorrected bool       // its format.FlagShared was wrong
 }
 
 // read returns a record if its body is whole.
 func (l *salvagedLog) read(e pages.Element, apart pages.Tree) (r salvagedRecord, err error) {
 	r.key, r.bucket = e.Key, apart
-	if r.record, err = decodeRecord(e.Value, l.oldTTLMillis); err != nil || r.checkHead(e.Key) != nil {
+	if r.Record, err = format.DecodeRecord(e.Value, l.oldTTLMillis); err != nil || r.CheckHead(e.Key) != nil {
 		if other, ok := l.withOtherSharing(e); ok {
-			r.record, r.flagCorrected, err = other, true, nil
+			r.Record, r.flagCorrected, err = other, true, nil
 		}
 	}
 	if err == nil {
-		r.content, err = l.body(r.record, apart)
+		r.content, err = l.body(r.Record, apart)
 	}
 	return r, err
 }
 
-// withOtherSharing decodes a record with the opposite flagShared, which says where the owners are; ok is true if that
+// withOtherSharing decodes a record with the opposite format.FlagShared, which says where the owners are; ok is true if that
 // makes its head whole.
-func (l *salvagedLog) withOtherSharing(e pages.Element) (r record, ok bool) {
+func (l *salvagedLog) withOtherSharing(e pages.Element) (r format.Record, ok bool) {
 	if len(e.Value) == 0 {
 		return r, false
 	}
 	value := bytes.Clone(e.Value)
-	value[0] ^= flagShared
-	r, err := decodeRecord(value, l.oldTTLMillis)
-	return r, err == nil && (r.bodyInBucket || r.hasHeadSum) && r.checkHead(e.Key) == nil
+	value[0] ^= format.FlagShared
+	r, err := format.DecodeRecord(value, l.oldTTLMillis)
+	return r, err == nil && (r.BodyInBucket || r.HasHeadSum) && r.CheckHead(e.Key) == nil
 }
 
 // liveRecord copies a record of the tree. Nobody has removed it, so it has copies even if the index lacks them.
 func (l *salvagedLog) liveRecord(e pages.Element) error {
-	r, err := l.read(e, l.bucket(l.records, bodyKey(e.Key)))
+	r, err := l.read(e, l.bucket(l.records, format.BodyKey(e.Key)))
 	if err != nil {
 		return l.damaged(e.Key, err)
 	}
-	copies := l.copies(e.Key, r.record, r.bucket)
+	copies := l.copies(e.Key, r.Record, r.bucket)
 	switch {
-	case l.layout.indexed() && int64(len(copies)) < max(int64(r.copies), 1):
+	case l.layout.Indexed() && int64(len(copies)) < max(int64(r.Copies), 1):
 		l.unlisted = append(l.unlisted, bytes.Clone(e.Key))
 		return nil
 	case len(copies) == 0:
-		return l.damaged(e.Key, fmt.Errorf("a record without its hook: %w", errDamaged))
+		return l.damaged(e.Key, fmt.Errorf("a record without its hook: %w", storage.ErrDamaged))
 	}
 	return l.keep(r, copies)
 }
@@ -241,132 +243,132 @@ func (l *salvagedLog) liveRecord(e pages.Element) error {
 // record is dealt with, so that its other versions do not matter.
 func (l *salvagedLog) unreachableRecord(e pages.Element, apart pages.Tree) (done bool, err error) {
 	r, err := l.read(e, apart)
-	switch proven := err == nil && r.hasChecksum && !r.flagCorrected && r.checkHead(e.Key) == nil; {
+	switch proven := err == nil && r.HasChecksum && !r.flagCorrected && r.CheckHead(e.Key) == nil; {
 	case !proven && !l.inGap(e.Key): // it may be the value of another bucket
 		return false, nil
 	case err != nil:
 		return false, l.damaged(e.Key, err)
 	}
-	copies := l.copies(e.Key, r.record, apart)
+	copies := l.copies(e.Key, r.Record, apart)
 	if len(copies) == 0 {
 		return true, nil // an old version of a page has it, and it was removed since
 	}
-	if r.noteRoomBytes > 0 && (l.mixed || l.isLater(e.Key)) && l.value(l.notes, e.Key) == nil {
-		l.lost(kindOf(noteBucket).entryName(e.Key) + ", so its message is not sent on")
+	if r.NoteRoomBytes > 0 && (l.mixed || l.isLater(e.Key)) && l.value(l.notes, e.Key) == nil {
+		l.lost(format.KindOf(format.NoteBucket).EntryName(e.Key) + ", so its message is not sent on")
 	}
 	return true, l.keep(r, copies)
 }
 
 // keep adds a record to the new store.
 func (l *salvagedLog) keep(r salvagedRecord, copies []salvagedCopy) error {
-	damagedHead := r.flagCorrected || r.checkHead(r.key) != nil
+	damagedHead := r.flagCorrected || r.CheckHead(r.key) != nil
 	if damagedHead {
-		l.lost(fmt.Sprintf("the times or the recipient of record %x of the %s: it is copied with a new lifetime", r.key, kindOf(l.layout.records).name))
+		l.lost(fmt.Sprintf("the times or the recipient of record %x of the %s: it is copied with a new lifetime", r.key, format.KindOf(l.layout.Records).Name))
 	}
-	note := l.note(r.key, r.record)
-	r.hasChecksum, r.checksum = true, checksum(r.content)
+	note := l.note(r.key, r.Record)
+	r.HasChecksum, r.Checksum = true, format.Checksum(r.content)
 	return l.add(len(r.content)+len(note), func(t *txn) error {
 		log := &t.mail
-		if !l.layout.indexed() {
+		if !l.layout.Indexed() {
 			log = &t.hooks
 		}
 		if damagedHead {
-			r.expiresMillis, r.indexed = (log.age + log.ttl).Milliseconds(), true
+			r.ExpiresMillis, r.Indexed = (log.age + log.ttl).Milliseconds(), true
 		}
-		return log.restore(r.key, r.record, copies, r.content, note)
+		return log.restore(r.key, r.Record, copies, r.content, note)
 	})
 }
 
 // note returns the note of a record, or nil. It reports one that does not fit the record, and reportNote the others.
-func (l *salvagedLog) note(key []byte, r record) []byte {
+func (l *salvagedLog) note(key []byte, r format.Record) []byte {
 	b := l.value(l.notes, key)
-	note, ok := decodeNote(key, b, r)
-	if !ok && checkNote(key, b) == nil {
-		l.lost(kindOf(noteBucket).entryName(key) + ", so its message is not sent on")
+	note, ok := format.DecodeNote(key, b, r)
+	if !ok && format.CheckNote(key, b) == nil {
+		l.lost(format.KindOf(format.NoteBucket).EntryName(key) + ", so its message is not sent on")
 	}
 	return note
 }
 
 // reportNote reports a note that is damaged.
 func (l *salvagedLog) reportNote(e pages.Element) error {
-	if err := checkNote(e.Key, e.Value); err != nil {
-		l.lost(kindOf(noteBucket).entryName(e.Key) + ", so its message is not sent on")
+	if err := format.CheckNote(e.Key, e.Value); err != nil {
+		l.lost(format.KindOf(format.NoteBucket).EntryName(e.Key) + ", so its message is not sent on")
 	}
 	return nil
 }
 
 // damaged reports a record that cannot be copied, unless compareIndex will do that.
 func (l *salvagedLog) damaged(key []byte, err error) error {
-	if !l.layout.indexed() {
+	if !l.layout.Indexed() {
 		l.lost(fmt.Sprintf("delivery %x: %v", key, err))
 	}
 	return nil
 }
 
 // body returns the body of a record if it is what was deposited.
-func (l *salvagedLog) body(r record, apart pages.Tree) ([]byte, error) {
-	if !r.bodyInBucket {
-		return r.body, checkBody(r, r.body)
+func (l *salvagedLog) body(r format.Record, apart pages.Tree) ([]byte, error) {
+	if !r.BodyInBucket {
+		return r.Body, format.CheckBody(r, r.Body)
 	}
-	size := int(r.size)
-	last := max(size-1, 0) / pieceBytes
-	if len(l.value(apart, pieceKey(last))) != size-last*pieceBytes { // the size may be damaged, so check it before allocating
-		return nil, errNoBody
+	size := int(r.Size)
+	last := max(size-1, 0) / format.PieceBytes
+	if len(l.value(apart, format.PieceKey(last))) != size-last*format.PieceBytes { // the size may be damaged, so check it before allocating
+		return nil, format.ErrNoBody
 	}
 	body := make([]byte, 0, size)
 	for n := range last + 1 {
-		body = append(body, l.value(apart, pieceKey(n))...)
+		body = append(body, l.value(apart, format.PieceKey(n))...)
 	}
 	if len(body) != size {
-		return nil, errBody
+		return nil, format.ErrBody
 	}
-	return body, checkBody(r, body)
+	return body, format.CheckBody(r, body)
 }
 
 // salvagedCopy is a copy that an owner has not removed.
 type salvagedCopy struct {
-	owner owner
-	share share
+	owner format.Owner
+	share format.Share
 }
 
 // copies returns the copies of a record. If the index cannot tell, an owner may have removed its copy. The
 // copy then comes back, because otherwise one that was not removed could be lost.
-func (l *salvagedLog) copies(key []byte, r record, apart pages.Tree) (sure []salvagedCopy) {
+func (l *salvagedLog) copies(key []byte, r format.Record, apart pages.Tree) (sure []salvagedCopy) {
 	var unsure []salvagedCopy
-	unknown := (l.mixed || l.isLater(key)) && r.hasChecksum && r.checkHead(key) == nil // the index cannot know this record
+	unknown := (l.mixed || l.isLater(key)) && r.HasChecksum && r.CheckHead(key) == nil // the index cannot know this record
 	for _, o := range l.ownersOf(r, apart) {
-		e, ok, _, err := l.file.Find(l.index, entryKey(o, key))
-		found, errEntry := decodeEntry(e.Value)
+		e, ok, _, err := l.file.Find(l.index, format.EntryKey(o, key))
+		found, errEntry := format.DecodeEntry(e.Value)
 		switch {
-		case !l.layout.indexed():
+		case !l.layout.Indexed():
 			sure = append(sure, salvagedCopy{owner: o})
 		case err != nil || ok && errEntry != nil || !ok && unknown:
-			unsure = append(unsure, salvagedCopy{o, toNewOwner})
+			unsure = append(unsure, salvagedCopy{o, format.ToNewOwner})
 		case ok:
-			sure = append(sure, salvagedCopy{o, found.share})
+			sure = append(sure, salvagedCopy{o, found.Share})
 		}
 	}
-	if len(sure) < int(r.copies) {
+	if len(sure) < int(r.Copies) {
 		sure = append(sure, unsure...)
 	}
 	return sure
 }
 
 // ownersOf returns the owners that a record names.
-func (l *salvagedLog) ownersOf(r record, apart pages.Tree) (owners []owner) {
-	if !r.shared {
-		return []owner{r.owner}
+func (l *salvagedLog) ownersOf(r format.Record, apart pages.Tree) (owners []format.Owner) {
+	if !r.Shared {
+		return []format.Owner{r.Owner}
 	}
-	for o := range slices.Chunk(l.value(apart, sharersKey), len(owner{})) {
-		if len(o) == len(owner{}) {
-			owners = append(owners, owner(o))
+	for o := range slices.Chunk(l.value(apart, format.SharersKey), len(format.Owner{})) {
+		if len(o) == len(format.Owner{}) {
+			owners = append(owners, format.Owner(o))
 		}
 	}
 	return owners
 }
 
 // restore adds a record of another file, with the copies that are left there. It ignores one that it has.
-func (l *recordLog) restore(key []byte, r record, copies []salvagedCopy, body, note []byte) error {
+func (l *recordLog) restore(key []byte, r format.Record, copies []salvagedCopy, body, note []byte) error {
 	if l.records.Get(key) != nil {
 		return nil
 	}
@@ -374,18 +376,18 @@ func (l *recordLog) restore(key []byte, r record, copies []salvagedCopy, body, n
 	for _, c := range copies {
 		a.owners = append(a.owners, c.owner)
 	}
-	r.copies, r.shared, r.owner = uint32(len(copies)), len(copies) > 1, copies[0].owner
-	r.indexed = r.indexed || r.expiresMillis < l.newestMillis || sequenceOf(key) <= l.records.Sequence()
-	if !r.indexed {
-		l.newestMillis = r.expiresMillis
-	} else if err := l.records.Put(expiryKey(r.expiresMillis, key), nil); err != nil {
+	r.Copies, r.Shared, r.Owner = uint32(len(copies)), len(copies) > 1, copies[0].owner
+	r.Indexed = r.Indexed || r.ExpiresMillis < l.NewestMillis || format.SequenceOf(key) <= l.records.Sequence()
+	if !r.Indexed {
+		l.NewestMillis = r.ExpiresMillis
+	} else if err := l.records.Put(format.ExpiryKey(r.ExpiresMillis, key), nil); err != nil {
 		return err
 	}
 	if err := l.put(key, r, a); err != nil {
 		return err
 	}
 	for _, c := range copies {
-		if err := l.addCopy(key, c.owner, entry{uint32(r.countedBytes()), c.share}); err != nil {
+		if err := l.addCopy(key, c.owner, format.Entry{Size: uint32(r.CountedBytes()), Share: c.share}); err != nil {
 			return err
 		}
 	}

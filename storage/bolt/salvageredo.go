@@ -3,6 +3,7 @@ package bolt
 import (
 	"slices"
 
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/overlay"
 	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
@@ -20,7 +21,7 @@ func (s *salvager) logSecret() []byte {
 	if s.headDamaged {
 		return nil
 	}
-	return s.value(s.head, secretKey)
+	return s.value(s.head, format.SecretKey)
 }
 
 // addRedo adds the changes of the newest redo log to the root and the head, and drops the logs that must not be read.
@@ -37,7 +38,7 @@ func (s *salvager) addRedo() {
 			newest = other
 		}
 	}
-	s.root, s.head = s.root.With(newest.changes), s.head.With(newest.changes.At(overlay.Path{headBucket}))
+	s.root, s.head = s.root.With(newest.changes), s.head.With(newest.changes.At(overlay.Path{format.HeadBucket}))
 	s.lacksCommit = newest.changes != nil && !newest.followsRoot
 	if secret == nil && newest.changes != nil {
 		s.lost("the key of the redo log: the last changes before the crash are copied unverified")
@@ -45,7 +46,7 @@ func (s *salvager) addRedo() {
 	if s.logIsDoubtful && newest.changes == nil { // it was never whole, so it had no record
 		newest.lost = false
 	}
-	if s.lostChanges = newest.lost || s.value(s.head, lostKey) != nil; s.lostChanges {
+	if s.lostChanges = newest.lost || s.value(s.head, format.LostKey) != nil; s.lostChanges {
 		s.lost("some of the last changes before a crash, so mail may be missing, or be back")
 	}
 }
@@ -55,28 +56,28 @@ func (s *salvager) withOwnLogs(found []redo.Place, head pages.Tree, secret []byt
 	if len(found) < redo.MaxFound {
 		return found
 	}
-	named, _ := decodeRedoHead(s.value(head, redoKey))
-	own, _ := redo.FindOwn(s.ctx, s.old, s.size, named.id, secret) // the copy meets the end of the context, too
+	named, _ := format.DecodeRedoHead(s.value(head, format.RedoKey))
+	own, _ := redo.FindOwn(s.ctx, s.old, s.size, named.ID, secret) // the copy meets the end of the context, too
 	return append(own, found...)
 }
 
 // namedRedo returns what the log that a head names has since the commit of the root.
 func (s *salvager) namedRedo(found []redo.Place, head pages.Tree, secret []byte) (r salvagedRedo, id redo.ID) {
-	named, ok := decodeRedoHead(s.value(head, redoKey))
+	named, ok := format.DecodeRedoHead(s.value(head, format.RedoKey))
 	if !ok {
 		return r, id
 	}
 	if s.headIsEarlier {
-		named.commit++
+		named.Commit++
 	}
-	i := slices.IndexFunc(found, func(p redo.Place) bool { return p.ID == named.id })
+	i := slices.IndexFunc(found, func(p redo.Place) bool { return p.ID == named.ID })
 	if i < 0 {
-		return salvagedRedo{lost: true}, named.id
+		return salvagedRedo{lost: true}, named.ID
 	}
-	contents := redo.Read(s.old, found[i], secret, named.commit)
+	contents := redo.Read(s.old, found[i], secret, named.Commit)
 	r = replayed(contents)
-	r.followsRoot = contents.Commit == named.commit
-	return r, named.id
+	r.followsRoot = contents.Commit == named.Commit
+	return r, named.ID
 }
 
 // scanLogs calls element for each key of a bucket that a record in any log has set, whichever commit it follows. A copy

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/overlay"
 	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
@@ -83,8 +84,8 @@ func TestSalvageIgnoresABodyThatImitatesALog(t *testing.T) {
 	skipSyncs(t)
 	w := newShortLog(t)
 	b, later := overlay.Begin(nil), mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), w.options)
-	b.Put(overlay.Path{optionalBucket, rowBucket}, []byte("x7"), encodeRow([]byte("x7"), []byte("imitated")))
-	b.Put(overlay.Path{headBucket}, clockKey, append([]byte{0, 0, 0, 1}, later.age.Save()[4:]...))
+	b.Put(overlay.Path{format.OptionalBucket, format.RowBucket}, []byte("x7"), format.EncodeRow([]byte("x7"), []byte("imitated")))
+	b.Put(overlay.Path{format.HeadBucket}, format.ClockKey, append([]byte{0, 0, 0, 1}, later.age.Save()[4:]...))
 	writer, imitation := redo.New([]byte("another secret"), 2*redo.BlockBytes)
 	must(t, writer.Append(bytesAt(imitation), 1<<40, b.Record()))
 	deposit := func(padding int) (offset int) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/internal/ids"
 )
@@ -51,7 +52,7 @@ func (s *salvager) findRoot() error {
 			s.lost(unconfirmedCommit)
 		}
 	case named >= 0 && later > 0 && s.isWholeState(newest):
-		s.root, s.logIsDoubtful = newest, s.bucket(s.root, redoBucket).Missing()
+		s.root, s.logIsDoubtful = newest, s.bucket(s.root, format.RedoBucket).Missing()
 	case named < 0:
 		s.root = newest
 	}
@@ -71,7 +72,7 @@ func (s *salvager) findRoot() error {
 func (s *salvager) newestRoot() (newest pages.Tree, later int, err error) {
 	err = s.unread().Scan(s.ctx, func(id pages.ID, all []pages.Element) error {
 		isRoot := slices.ContainsFunc(all, func(e pages.Element) bool {
-			return string(e.Key) == string(headBucket) && e.Bucket != nil && s.ageMillis(*e.Bucket) > 0
+			return string(e.Key) == string(format.HeadBucket) && e.Bucket != nil && s.ageMillis(*e.Bucket) > 0
 		})
 		if isRoot && s.compareRoots(pages.At(id), newest) > 0 {
 			newest = pages.At(id)
@@ -88,7 +89,7 @@ func (s *salvager) newestRoot() (newest pages.Tree, later int, err error) {
 // root may lead to an old page, which looks whole: the head counts no notes, policies or rows.
 func (s *salvager) mayBeTorn(next pages.Tree) bool {
 	head := s.headOf(s.root)
-	secret := s.value(head, secretKey)
+	secret := s.value(head, format.SecretKey)
 	log, _ := s.namedRedo(s.withOwnLogs(s.logs, head, secret), head, secret)
 	if log.changes != nil && !log.followsRoot { // a record follows only a commit that has ended
 		return false
@@ -96,12 +97,12 @@ func (s *salvager) mayBeTorn(next pages.Tree) bool {
 	return s.sumOfOptional(next) != s.sumOfOptional(s.root.With(log.changes)) && s.isWholeState(s.root)
 }
 
-// sumOfOptional returns a checksum of what can be read of the buckets in optionalBucket.
+// sumOfOptional returns a checksum of what can be read of the buckets in format.OptionalBucket.
 func (s *salvager) sumOfOptional(root pages.Tree) uint32 {
-	sum := crc32.New(castagnoli)
-	for _, name := range [][]byte{noteBucket, policyBucket, rowBucket} {
-		s.count(s.bucket(s.bucket(root, optionalBucket), name), func(e pages.Element) (storage.Totals, error) {
-			_, err := sum.Write(join(e.Key, e.Value))
+	sum := crc32.New(format.Castagnoli)
+	for _, name := range [][]byte{format.NoteBucket, format.PolicyBucket, format.RowBucket} {
+		s.count(s.bucket(s.bucket(root, format.OptionalBucket), name), func(e pages.Element) (storage.Totals, error) {
+			_, err := sum.Write(format.Join(e.Key, e.Value))
 			return storage.Totals{}, err
 		})
 	}
@@ -112,8 +113,8 @@ func (s *salvager) sumOfOptional(root pages.Tree) uint32 {
 func (s *salvager) hasRecord() (found bool) {
 	_ = s.unread().Scan(s.ctx, func(_ pages.ID, all []pages.Element) error { // the caller meets the end of ctx again
 		found = found || slices.ContainsFunc(all, func(e pages.Element) bool {
-			r, err := decodeRecord(e.Value, 0)
-			return err == nil && r.hasHeadSum && r.checkHead(e.Key) == nil
+			r, err := format.DecodeRecord(e.Value, 0)
+			return err == nil && r.HasHeadSum && r.CheckHead(e.Key) == nil
 		})
 		return nil
 	})
@@ -124,8 +125,8 @@ func (s *salvager) hasRecord() (found bool) {
 func (s *salvager) compareRoots(a, b pages.Tree) int {
 	return cmp.Or(
 		cmp.Compare(s.ageMillis(s.headOf(a)), s.ageMillis(s.headOf(b))),
-		cmp.Compare(s.bucket(a, logBucket).Sequence, s.bucket(b, logBucket).Sequence),
-		cmp.Compare(s.bucket(a, hookLogBucket).Sequence, s.bucket(b, hookLogBucket).Sequence),
+		cmp.Compare(s.bucket(a, format.LogBucket).Sequence, s.bucket(b, format.LogBucket).Sequence),
+		cmp.Compare(s.bucket(a, format.HookLogBucket).Sequence, s.bucket(b, format.HookLogBucket).Sequence),
 	)
 }
 
@@ -134,18 +135,18 @@ func (s *salvager) compareRoots(a, b pages.Tree) int {
 func (s *salvager) isWholeState(root pages.Tree) bool {
 	head := s.headOf(root)
 	mail, index := s.countMail(root)
-	if !s.isWhole(head) || !mail.is(s.totals(head, totalsKey)) || !index.is(mail) || !s.hasAllDeliveries(root, head) {
+	if !s.isWhole(head) || !mail.is(s.totals(head, format.TotalsKey)) || !index.is(mail) || !s.hasAllDeliveries(root, head) {
 		return false
 	}
-	if !s.hasWholeRecords(root, logBucket, len(sequenceKey(0))) || !s.hasWholeRecords(root, hookLogBucket, len(ids.Delivery{})) {
+	if !s.hasWholeRecords(root, format.LogBucket, len(format.SequenceKey(0))) || !s.hasWholeRecords(root, format.HookLogBucket, len(ids.Delivery{})) {
 		return false
 	}
-	return !slices.ContainsFunc(kinds(), func(k kind) bool {
-		t, err := k.path.read(s.file, root)
-		if k.check == nil || !k.isIn(schemaVersion) || errors.Is(err, errNoBucket) {
+	return !slices.ContainsFunc(format.Kinds(), func(k format.Kind) bool {
+		t, err := k.Path.Read(s.file, root)
+		if k.Check == nil || !k.IsIn(format.Version) || errors.Is(err, format.ErrNoBucket) {
 			return false
 		}
-		return err != nil || !s.count(t, func(e pages.Element) (storage.Totals, error) { return storage.Totals{}, k.check(e.Key, e.Value) }).whole
+		return err != nil || !s.count(t, func(e pages.Element) (storage.Totals, error) { return storage.Totals{}, k.Check(e.Key, e.Value) }).whole
 	})
 }
 
@@ -156,8 +157,8 @@ func (s *salvager) hasWholeRecords(root pages.Tree, bucket []byte, keyBytes int)
 		if e.Bucket != nil || len(e.Key) != keyBytes {
 			return none, nil
 		}
-		r, err := l.read(e, s.bucket(l.records, bodyKey(e.Key)))
-		return none, cmp.Or(err, r.checkHead(e.Key))
+		r, err := l.read(e, s.bucket(l.records, format.BodyKey(e.Key)))
+		return none, cmp.Or(err, r.CheckHead(e.Key))
 	}).whole
 }
 
@@ -174,7 +175,7 @@ func (s *salvager) count(t pages.Tree, each func(pages.Element) (storage.Totals,
 	c.whole = s.unread().Walk(s.ctx, t, pages.Visitor{
 		Element: func(e pages.Element) error {
 			more, err := each(e)
-			c.Totals = plus(c.Totals, more.Bytes, more.Messages)
+			c.Totals = format.Plus(c.Totals, more.Bytes, more.Messages)
 			return err
 		},
 		Damaged: func(_, _ []byte, err error) error { return err },
@@ -183,27 +184,27 @@ func (s *salvager) count(t pages.Tree, each func(pages.Element) (storage.Totals,
 }
 
 func (s *salvager) totals(head pages.Tree, key []byte) treeTotals {
-	state, err := decodeState(s.value(head, key))
-	return treeTotals{state.totals, err == nil}
+	state, err := format.DecodeState(s.value(head, key))
+	return treeTotals{state.Totals, err == nil}
 }
 
 // countMail counts the copies of mail by the records, and by the index.
 func (s *salvager) countMail(root pages.Tree) (records, index treeTotals) {
-	index = s.count(s.bucket(root, mailIndexBucket), func(e pages.Element) (storage.Totals, error) {
-		if len(e.Key) != len(owner{})+len(sequenceKey(0)) {
-			return storage.Totals{}, errDamaged
+	index = s.count(s.bucket(root, format.MailIndexBucket), func(e pages.Element) (storage.Totals, error) {
+		if len(e.Key) != len(format.Owner{})+len(format.SequenceKey(0)) {
+			return storage.Totals{}, storage.ErrDamaged
 		}
-		if _, isTotals := mailLayout.totalsOwner(e.Key); isTotals {
+		if _, isTotals := format.MailLayout.TotalsOwner(e.Key); isTotals {
 			return storage.Totals{}, nil
 		}
-		found, err := decodeEntry(e.Value)
-		return storage.Totals{Bytes: int64(found.size), Messages: 1}, err
+		found, err := format.DecodeEntry(e.Value)
+		return storage.Totals{Bytes: int64(found.Size), Messages: 1}, err
 	})
-	return s.countRecords(s.bucket(root, logBucket), len(sequenceKey(0))), index
+	return s.countRecords(s.bucket(root, format.LogBucket), len(format.SequenceKey(0))), index
 }
 
 func (s *salvager) hasAllDeliveries(root, head pages.Tree) bool {
-	return s.countRecords(s.bucket(root, hookLogBucket), len(ids.Delivery{})).is(s.totals(head, hookTotalsKey))
+	return s.countRecords(s.bucket(root, format.HookLogBucket), len(ids.Delivery{})).is(s.totals(head, format.HookTotalsKey))
 }
 
 func (s *salvager) countRecords(log pages.Tree, keyBytes int) treeTotals {
@@ -211,7 +212,7 @@ func (s *salvager) countRecords(log pages.Tree, keyBytes int) treeTotals {
 		if e.Bucket != nil || len(e.Key) != keyBytes {
 			return storage.Totals{}, nil
 		}
-		r, err := decodeRecord(e.Value, 0)
-		return storage.Totals{Bytes: r.countedBytes() * int64(r.copies), Messages: int64(r.copies)}, err
+		r, err := format.DecodeRecord(e.Value, 0)
+		return storage.Totals{Bytes: r.CountedBytes() * int64(r.Copies), Messages: int64(r.Copies)}, err
 	})
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 	"github.com/holdmail/holdmail/storage/clock"
@@ -208,7 +209,7 @@ func testSalvageCopiesMailWithoutAnyRoot(t *testing.T, o Options) {
 	last := all[len(all)-1:]
 	file := last[0].file()
 	for page := range slices.Chunk(file, pageBytes) {
-		if bytes.Contains(page, secretKey) {
+		if bytes.Contains(page, format.SecretKey) {
 			clear(page)
 		}
 	}
@@ -255,7 +256,7 @@ func TestACopyOrACompactionOfAStoreInUseGivesTheVerdict(t *testing.T) {
 	path := newStoreFile(t, true)
 	s := mustOpen(t, path, smallOptions())
 	var root int
-	must(t, s.view(func(tx *layered.Tx) error { root = int(tx.Bucket(logBucket).Root()); return nil }))
+	must(t, s.view(func(tx *layered.Tx) error { root = int(tx.Bucket(format.LogBucket).Root()); return nil }))
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	must(t, err)
 	defer f.Close()

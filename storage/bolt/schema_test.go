@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/internal/sparsetest"
@@ -30,7 +31,7 @@ func newEveryKind(t *testing.T, records int) (raw []byte) {
 	var envelopes []storage.ReadEnvelope
 	for i := range records {
 		name := fmt.Sprint("owner", i)
-		hooks = append(hooks, storage.Hook(ownerOf(name)))
+		hooks = append(hooks, storage.Hook(format.OwnerOf(name)))
 		envelopes = append(envelopes, storage.ReadEnvelope{Content: []byte("copied"),
 			Position: uint64(i + 1), Left: time.Hour, Copies: []storage.KeptCopy{{Owner: storage.NameOf("ann")}}})
 		addEveryKind(t, s, name)
@@ -96,23 +97,23 @@ func firstValue(b *bbolt.Bucket) (in *bbolt.Bucket, key, value []byte) {
 }
 
 // cutValue returns the file with the first value of a kind cut short.
-func cutValue(t *testing.T, raw []byte, k kind) []byte {
+func cutValue(t *testing.T, raw []byte, k format.Kind) []byte {
 	return changeStore(t, raw, func(tx *bbolt.Tx) error {
-		in, key, value := firstValue(k.path.inCopy(tx))
+		in, key, value := firstValue(inCopy(tx, k.Path))
 		return in.Put(key, bytes.Clone(value[:3]))
 	})
 }
 
 // zeroRoot returns the file with zeros in the page that has a bucket or leads to all of it.
-func zeroRoot(t *testing.T, raw []byte, path bucketPath) []byte {
+func zeroRoot(t *testing.T, raw []byte, path format.Path) []byte {
 	t.Helper()
 	db, err := openReadOnly(writeStore(t, raw))
 	must(t, err)
 	defer db.Close()
 	raw = bytes.Clone(raw)
 	must(t, db.View(func(tx *bbolt.Tx) error {
-		page := path.inCopy(tx).Root()
-		if bytes.Equal(path[0], headBucket) {
+		page := inCopy(tx, path).Root()
+		if bytes.Equal(path[0], format.HeadBucket) {
 			page = tx.Cursor().Bucket().Root()
 		}
 		if page == 0 {
@@ -157,13 +158,13 @@ func salvageFile(t *testing.T, raw []byte) (counts []storage.Tally, lost []strin
 func TestNoDamageOfAnyKindGoesUnnoticed(t *testing.T) {
 	raw := newEveryKind(t, 60)
 	whole := verifyFile(t, raw)
-	for _, k := range kinds() {
+	for _, k := range format.Kinds() {
 		damaged := map[string][]byte{"a value": cutValue(t, raw, k)}
-		for i := range k.path {
-			damaged[fmt.Sprintf("the page of %s", k.path[i])] = zeroRoot(t, raw, k.path[:i+1])
+		for i := range k.Path {
+			damaged[fmt.Sprintf("the page of %s", k.Path[i])] = zeroRoot(t, raw, k.Path[:i+1])
 		}
 		for what, raw := range damaged {
-			t.Run(k.name+"/"+what, func(t *testing.T) {
+			t.Run(k.Name+"/"+what, func(t *testing.T) {
 				if found := verifyFile(t, raw); len(found.Damaged) == 0 {
 					t.Error("the check finds no damage")
 				}
@@ -171,7 +172,7 @@ func TestNoDamageOfAnyKindGoesUnnoticed(t *testing.T) {
 					t.Errorf("PrepareRestore = %v, want %v", err, storage.ErrDamaged)
 				}
 				counts, lost := salvageFile(t, raw)
-				if len(lost) == 0 && (!slices.Equal(counts, whole.Counts) || k.role == duringTransfer) {
+				if len(lost) == 0 && (!slices.Equal(counts, whole.Counts) || k.Role == format.DuringTransfer) {
 					t.Errorf("Salvage names no loss, and has copied %v; want %v", counts, whole.Counts)
 				}
 			})
@@ -183,7 +184,7 @@ func TestNoDamageOfAnyKindGoesUnnoticed(t *testing.T) {
 func TestSalvageNamesWhatAChangedBitInAPageCosts(t *testing.T) {
 	raw := newEveryKind(t, 20)
 	whole := verifyFile(t, raw)
-	s := mustOpenCopy(t, changeStore(t, raw, func(tx *bbolt.Tx) error { return tx.DeleteBucket(challengeBucket) }))
+	s := mustOpenCopy(t, changeStore(t, raw, func(tx *bbolt.Tx) error { return tx.DeleteBucket(format.ChallengeBucket) }))
 	defer s.Close()
 	raw, err := os.ReadFile(s.path)
 	must(t, err)
@@ -201,18 +202,18 @@ func TestSalvageNamesWhatAChangedBitInAPageCosts(t *testing.T) {
 
 // Nothing verifies the pages of a store that is open.
 func TestCheckFindsAPageOfAnyKindThatIsLostLater(t *testing.T) {
-	raw := changeStore(t, newEveryKind(t, 60), func(tx *bbolt.Tx) error { return tx.DeleteBucket(challengeBucket) })
-	for _, k := range kinds() {
-		if k.role == aboutStore || bytes.Equal(k.path.last(), challengeBucket) { // an open store has no challenges in its file
+	raw := changeStore(t, newEveryKind(t, 60), func(tx *bbolt.Tx) error { return tx.DeleteBucket(format.ChallengeBucket) })
+	for _, k := range format.Kinds() {
+		if k.Role == format.AboutStore || bytes.Equal(k.Path.Last(), format.ChallengeBucket) { // an open store has no challenges in its file
 			continue
 		}
 		s := mustOpen(t, writeStore(t, raw), everyKindOptions())
 		must(t, s.view(func(tx *layered.Tx) error {
-			_, err := s.writer.space.File().WriteAt(make([]byte, pageBytes), int64(k.path.find(tx).Root())*pageBytes)
+			_, err := s.writer.space.File().WriteAt(make([]byte, pageBytes), int64(k.Path.Find(tx).Root())*pageBytes)
 			return err
 		}))
 		if _, damaged := mustCheck(t, s); len(damaged) == 0 {
-			t.Errorf("Check finds no damage without the first page of the %s", k.name)
+			t.Errorf("Check finds no damage without the first page of the %s", k.Name)
 		}
 	}
 }
@@ -252,13 +253,13 @@ func TestEveryBucketHasAKind(t *testing.T) {
 }
 
 // wantKinds fails the test unless everything in b is the bucket of a kind, or leads to one.
-func wantKinds(t *testing.T, path bucketPath, b *bbolt.Bucket) error {
+func wantKinds(t *testing.T, path format.Path, b *bbolt.Bucket) error {
 	return b.ForEach(func(name, value []byte) error {
 		path := append(slices.Clip(path), name)
 		switch {
-		case len(path) == 1 && bytes.Equal(name, redoBucket): // the tools take in its changes
-		case slices.ContainsFunc(kinds(), func(k kind) bool { return slices.EqualFunc(k.path, path, bytes.Equal) }):
-		case value == nil && slices.ContainsFunc(kinds(), func(k kind) bool { return len(k.path) > len(path) && bytes.Equal(k.path[len(path)-1], name) }):
+		case len(path) == 1 && bytes.Equal(name, format.RedoBucket): // the tools take in its changes
+		case slices.ContainsFunc(format.Kinds(), func(k format.Kind) bool { return slices.EqualFunc(k.Path, path, bytes.Equal) }):
+		case value == nil && slices.ContainsFunc(format.Kinds(), func(k format.Kind) bool { return len(k.Path) > len(path) && bytes.Equal(k.Path[len(path)-1], name) }):
 			return wantKinds(t, path, b.Bucket(name))
 		default:
 			t.Errorf("%s has no row in kinds()", path)
@@ -271,10 +272,10 @@ func TestSalvageRefusesANewerVersion(t *testing.T) {
 	path := writeStore(t, newEveryKind(t, 1))
 	db, err := bbolt.Open(path, 0o600, boltOptions())
 	must(t, err)
-	err = updateHead(db, func(tx *layered.Tx) error { return tx.Bucket(headBucket).Put(schemaKey, []byte("1000")) })
+	err = updateHead(db, func(tx *layered.Tx) error { return tx.Bucket(format.HeadBucket).Put(format.SchemaKey, []byte("1000")) })
 	must(t, errors.Join(err, db.Close()))
-	if _, err := Salvage(t.Context(), path, path+".new", smallOptions(), func(string) {}); !errors.Is(err, errNewer) {
-		t.Errorf("Salvage = %v, want %v", err, errNewer)
+	if _, err := Salvage(t.Context(), path, path+".new", smallOptions(), func(string) {}); !errors.Is(err, format.ErrNewer) {
+		t.Errorf("Salvage = %v, want %v", err, format.ErrNewer)
 	}
 }
 
@@ -290,5 +291,13 @@ func TestSalvageKeepsTheMarksOnCopiedMail(t *testing.T) {
 	}
 	if marked != 3 {
 		t.Errorf("%d messages are marked as copied, want 3", marked)
+	}
+}
+
+func TestEveryKindHasACheck(t *testing.T) {
+	for _, k := range format.Kinds() {
+		if new(checker).checkOf(k) == nil {
+			t.Errorf("the %s have neither a check in kinds() nor one in checkOf", k.Name)
+		}
 	}
 }

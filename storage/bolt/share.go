@@ -11,47 +11,22 @@ import (
 	"slices"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
-// share says which parts of the store a copy counts towards, besides its mailbox. Zero is
-// mail of clients that cannot be told apart, and mail of versions 1 and 2, which counts towards
-// no part.
-type share uint16
-
-const (
-	// sourceBits is the length of the keyed hash that stands for a source. It is short, so
-	// that a stolen file does not reveal who wrote to whom: a thief who also has the key, and
-	// tries all IPv4 addresses, finds four million for each message. The price is that a
-	// source shares its part with one in a thousand others.
-	sourceBits = 10
-
-	fromSource share = 1 << sourceBits // the lower bits are the hash
-	fromOnion  share = 1 << (sourceBits + 1)
-	toNewOwner share = 1 << (sourceBits + 2) // the owner was not known at the deposit
-	isExtra    share = 1 << (sourceBits + 3) // the copy is a storage.Extra
-	toStranger share = 1 << (sourceBits + 4) // it is an extra copy, and its owner was neither known nor listed
-
-	isShortened share = 1 << (sourceBits + 5) // the envelope was Shortened; this bit counts towards no part
-
-	mailboxesKey share = 1 // no copy has it; it names the saved number of mailboxes
-)
-
-// source returns the part of the share that depends on the source.
-func (s share) source() share { return s & (toNewOwner - 1) }
-
 // shareOf returns the share of mail from a source.
-func (s *Store) shareOf(from storage.Source) share {
+func (s *Store) shareOf(from storage.Source) format.Share {
 	switch {
 	case from.Onion:
-		return fromOnion
+		return format.FromOnion
 	case from.Name == "":
 		return 0
 	}
 	mac := hmac.New(sha256.New, s.names.Secret[:])
 	mac.Write([]byte(from.Name))
-	return fromSource | share(binary.BigEndian.Uint16(mac.Sum(nil)))%(1<<sourceBits)
+	return format.FromSource | format.Share(binary.BigEndian.Uint16(mac.Sum(nil)))%(1<<format.SourceBits)
 }
 
 // shareTotals are the totals of each share. While the store is open they are in memory, because
@@ -64,29 +39,29 @@ type shareTotals struct {
 
 // fixedTotals are the totals that every transaction copies.
 type fixedTotals struct {
-	sources   [1 << sourceBits]storage.Totals
+	sources   [1 << format.SourceBits]storage.Totals
 	onion     storage.Totals
 	newOwners storage.Totals
 	mailboxes storage.Totals // Messages is the number of mailboxes with mail
 }
 
 // of returns the totals of a source, or nil if its mail counts towards no share.
-func (t *shareTotals) of(s share) *storage.Totals {
+func (t *shareTotals) of(s format.Share) *storage.Totals {
 	switch {
-	case s&fromOnion != 0:
+	case s&format.FromOnion != 0:
 		return &t.onion
-	case s&fromSource != 0:
-		return &t.sources[s%(1<<sourceBits)]
+	case s&format.FromSource != 0:
+		return &t.sources[s%(1<<format.SourceBits)]
 	}
 	return nil
 }
 
-func (t *shareTotals) count(s share, size, copies int64) {
+func (t *shareTotals) count(s format.Share, size, copies int64) {
 	if held := t.of(s); held != nil {
-		*held = plus(*held, size, copies)
+		*held = format.Plus(*held, size, copies)
 	}
-	if s&toNewOwner != 0 {
-		t.newOwners = plus(t.newOwners, size, copies)
+	if s&format.ToNewOwner != 0 {
+		t.newOwners = format.Plus(t.newOwners, size, copies)
 	}
 	t.extras.count(s, size, copies)
 }
@@ -96,13 +71,13 @@ func (t *shareTotals) equal(u *shareTotals) bool {
 }
 
 // all yields a share of each kind and for each source, with its totals.
-func (t *fixedTotals) all() iter.Seq2[share, *storage.Totals] {
-	return func(yield func(share, *storage.Totals) bool) {
-		if !yield(toNewOwner, &t.newOwners) || !yield(fromOnion, &t.onion) || !yield(mailboxesKey, &t.mailboxes) {
+func (t *fixedTotals) all() iter.Seq2[format.Share, *storage.Totals] {
+	return func(yield func(format.Share, *storage.Totals) bool) {
+		if !yield(format.ToNewOwner, &t.newOwners) || !yield(format.FromOnion, &t.onion) || !yield(format.MailboxesKey, &t.mailboxes) {
 			return
 		}
 		for i := range t.sources {
-			if !yield(fromSource|share(i), &t.sources[i]) {
+			if !yield(format.FromSource|format.Share(i), &t.sources[i]) {
 				return
 			}
 		}
@@ -111,15 +86,15 @@ func (t *fixedTotals) all() iter.Seq2[share, *storage.Totals] {
 
 // save writes the totals for the next Open. They are valid until something else is committed.
 func (t *shareTotals) save(tx *layered.Tx) error {
-	if old := treeOf(tx, shareBucket); old.Exists() {
-		if err := old.ForEach(checkShareKey); err != nil {
+	if old := format.TreeOf(tx, format.ShareBucket); old.Exists() {
+		if err := old.ForEach(format.CheckShareKey); err != nil {
 			return err
 		}
-		if err := tx.Top().DeleteBucket(shareBucket); err != nil {
+		if err := tx.Top().DeleteBucket(format.ShareBucket); err != nil {
 			return err
 		}
 	}
-	b, err := tx.Top().CreateBucket(shareBucket)
+	b, err := tx.Top().CreateBucket(format.ShareBucket)
 	if err != nil {
 		return err
 	}
@@ -127,55 +102,25 @@ func (t *shareTotals) save(tx *layered.Tx) error {
 		if *held == (storage.Totals{}) {
 			continue
 		}
-		if err := s.save(b, *held); err != nil {
+		if err := s.Save(b, *held); err != nil {
 			return err
 		}
 	}
 	return t.extras.save(b)
 }
 
-// checkShareKey returns an error if a damaged page leads to the keys, and pages, of other buckets.
-func checkShareKey(key, _ []byte) error {
-	if len(key) != 2 {
-		return fmt.Errorf("the totals of the shares: %w", errDamaged)
-	}
-	return nil
-}
-
-// decodeShare returns the totals that save has written, or zero if b is nil.
-func decodeShare(key, b []byte) (t storage.Totals, err error) {
-	if b == nil {
-		return t, nil
-	}
-	if b, err = sizedValue(key, b, totalsBytes); err != nil {
-		return t, err
-	}
-	return decodeTotals(b)
-}
-
-func checkShare(key, value []byte) error {
-	_, err := decodeShare(key, value)
-	return cmp.Or(checkShareKey(key, value), err)
-}
-
-func (s share) key() []byte { return binary.BigEndian.AppendUint16(nil, uint16(s)) }
-
-func (s share) save(b tree, held storage.Totals) error {
-	return b.Put(s.key(), withSum(s.key(), encodeTotals(held)))
-}
-
 // loadShares returns the totals that save wrote, or the result of countShares if the file was not
 // closed in order.
 func loadShares(tx *layered.Tx) (*shareTotals, error) {
-	b := tx.Bucket(shareBucket)
-	if !b.Exists() || !closedInOrder(tx) {
+	b := tx.Bucket(format.ShareBucket)
+	if !b.Exists() || !format.ClosedInOrder(tx) {
 		t, err := countShares(tx)
 		return t, cmp.Or(err, checkIndexCount(tx))
 	}
 	t := &shareTotals{}
 	for s, held := range t.all() {
 		var err error
-		if *held, err = decodeShare(s.key(), b.Get(s.key())); err != nil {
+		if *held, err = format.DecodeShare(s.Key(), b.Get(s.Key())); err != nil {
 			return countShares(tx)
 		}
 	}
@@ -189,19 +134,19 @@ func loadShares(tx *layered.Tx) (*shareTotals, error) {
 // made while mail arrived. No fetch would notice what the index lacks.
 func checkIndexCount(tx *layered.Tx) (err error) {
 	defer guard.Recover(&err)
-	state, err := readState(tx, totalsKey)
+	state, err := format.ReadState(tx, format.TotalsKey)
 	if err != nil {
 		return err
 	}
 	var listed int64
-	err = treeOf(tx, mailIndexBucket).ForEach(func(k, _ []byte) error {
-		if _, isTotals := mailLayout.totalsOwner(k); !isTotals {
+	err = format.TreeOf(tx, format.MailIndexBucket).ForEach(func(k, _ []byte) error {
+		if _, isTotals := format.MailLayout.TotalsOwner(k); !isTotals {
 			listed++
 		}
 		return nil
 	})
-	if err == nil && listed != state.totals.Messages {
-		err = fmt.Errorf("it lists %d messages, and the totals say %d: %w", listed, state.totals.Messages, errDamaged)
+	if err == nil && listed != state.Totals.Messages {
+		err = fmt.Errorf("it lists %d messages, and the totals say %d: %w", listed, state.Totals.Messages, storage.ErrDamaged)
 	}
 	return err
 }
@@ -212,13 +157,13 @@ func countShares(tx *layered.Tx) (t *shareTotals, err error) {
 	defer guard.Recover(&err)
 	t = &shareTotals{}
 	var damage error
-	err = treeOf(tx, mailIndexBucket).ForEach(func(k, v []byte) error {
-		if _, ok := mailLayout.totalsOwner(k); ok {
+	err = format.TreeOf(tx, format.MailIndexBucket).ForEach(func(k, v []byte) error {
+		if _, ok := format.MailLayout.TotalsOwner(k); ok {
 			t.mailboxes.Messages++
 			return nil
 		}
-		e, err := decodeEntry(v)
-		t.count(e.share, int64(e.size), 1)
+		e, err := format.DecodeEntry(v)
+		t.count(e.Share, int64(e.Size), 1)
 		damage = cmp.Or(damage, err)
 		return nil
 	})
@@ -236,14 +181,14 @@ type shareLedger struct {
 }
 
 // count adds a copy to the totals of its share, or removes it.
-func (l *shareLedger) count(o owner, s share, size, copies int64) {
-	if s&isExtra != 0 && !l.ownsExtras {
+func (l *shareLedger) count(o format.Owner, s format.Share, size, copies int64) {
+	if s&format.IsExtra != 0 && !l.ownsExtras {
 		l.extras, l.ownsExtras = maps.Clone(l.extras), true
 	}
 	l.shareTotals.count(s, size, copies)
-	k := mailboxShare{o, s.source()}
+	k := mailboxShare{o, s.Source()}
 	if held, ok := l.counted[k]; ok {
-		l.counted[k] = plus(held, size, copies)
+		l.counted[k] = format.Plus(held, size, copies)
 	}
 }
 
@@ -255,18 +200,18 @@ func (l *shareLedger) countMailbox(before, after int64) {
 }
 
 // sharesOf returns the share of each owner's copy of a new record, or nil if it counts towards none.
-func (l *recordLog) sharesOf(a addition) []share {
+func (l *recordLog) sharesOf(a addition) []format.Share {
 	if l.shares == nil || a.persons == nil {
 		return nil
 	}
-	shares := make([]share, len(a.persons))
+	shares := make([]format.Share, len(a.persons))
 	for i, o := range a.persons {
 		shares[i] = a.from
 		if !l.shares.known.knows(o) {
-			shares[i] |= toNewOwner
+			shares[i] |= format.ToNewOwner
 		}
 		if e, ok := a.extras[a.owners[i]]; ok {
-			shares[i] |= e.share(shares[i]&toNewOwner == 0)
+			shares[i] |= e.share(shares[i]&format.ToNewOwner == 0)
 		}
 	}
 	return shares
@@ -274,31 +219,31 @@ func (l *recordLog) sharesOf(a addition) []share {
 
 // checkShares returns storage.ErrFull if a record of size bytes for each owner of a, which count
 // towards shares, would exceed a share.
-func (l *recordLog) checkShares(a addition, shares []share, size int64) error {
+func (l *recordLog) checkShares(a addition, shares []format.Share, size int64) error {
 	var toNew int64
 	for _, s := range shares {
-		if s&toNewOwner != 0 {
+		if s&format.ToNewOwner != 0 {
 			toNew++
 		}
 	}
-	if toNew > 0 && !within(plus(l.shares.newOwners, toNew*size, toNew), l.shares.limits.NewOwners) {
+	if toNew > 0 && !within(format.Plus(l.shares.newOwners, toNew*size, toNew), l.shares.limits.NewOwners) {
 		return fmt.Errorf("the share of new owners: %w", storage.ErrFull)
 	}
 	if err := l.shares.checkExtras(shares, size); err != nil {
 		return err
 	}
-	from := shares[0].source()
+	from := shares[0].Source()
 	held := l.shares.of(from)
 	if held == nil {
 		return nil
 	}
 	store, mailbox := l.shares.limits.Source, l.shares.limits.SourceMailbox
 	listed := cmp.Or(l.shares.limits.ListedMailbox, mailbox)
-	if from == fromOnion {
+	if from == format.FromOnion {
 		store, mailbox, listed = l.shares.limits.Onion, l.shares.limits.OnionMailbox, l.shares.limits.OnionMailbox
 	}
 	n := int64(len(a.owners))
-	if !within(plus(*held, n*size, n), store) {
+	if !within(format.Plus(*held, n*size, n), store) {
 		return fmt.Errorf("the share of one source: %w", storage.ErrFull)
 	}
 	for _, o := range a.owners {
@@ -306,7 +251,7 @@ func (l *recordLog) checkShares(a addition, shares []share, size int64) error {
 		if slices.Contains(a.listed, o) {
 			limit = listed
 		}
-		if within(plus(*held, size, 1), limit) {
+		if within(format.Plus(*held, size, 1), limit) {
 			continue // even if all of it is in this mailbox
 		}
 		if err := l.checkMailboxShare(o, from, size, limit); err != nil {
@@ -318,9 +263,9 @@ func (l *recordLog) checkShares(a addition, shares []share, size int64) error {
 
 // checkMailboxShare returns storage.ErrFull if another message of size bytes would exceed what
 // a source may hold of one mailbox. It counts the mailbox only if that has more than this.
-func (l *recordLog) checkMailboxShare(o owner, from share, size int64, limit storage.Totals) error {
+func (l *recordLog) checkMailboxShare(o format.Owner, from format.Share, size int64, limit storage.Totals) error {
 	all, err := l.ownerTotals(o)
-	if err != nil || within(plus(all, size, 1), limit) {
+	if err != nil || within(format.Plus(all, size, 1), limit) {
 		return err
 	}
 	held, ok := l.shares.counted[mailboxShare{o, from}]
@@ -330,21 +275,21 @@ func (l *recordLog) checkMailboxShare(o owner, from share, size int64, limit sto
 		}
 		l.shares.counted.add(mailboxShare{o, from}, held)
 	}
-	if !within(plus(held, size, 1), limit) {
+	if !within(format.Plus(held, size, 1), limit) {
 		return fmt.Errorf("the share of one source in a mailbox: %w", storage.ErrFull)
 	}
 	return nil
 }
 
-func (l *recordLog) countMailboxShare(o owner, from share) (held storage.Totals, err error) {
+func (l *recordLog) countMailboxShare(o format.Owner, from format.Share) (held storage.Totals, err error) {
 	c := l.owners.Cursor()
-	for k, v := c.Seek(o[:]); len(k) == len(o)+8 && owner(k) == o && k[len(o)] != totalsMark; k, v = c.Next() {
-		e, err := decodeEntry(v)
+	for k, v := c.Seek(o[:]); len(k) == len(o)+8 && format.Owner(k) == o && k[len(o)] != format.TotalsMark; k, v = c.Next() {
+		e, err := format.DecodeEntry(v)
 		if err != nil {
 			return held, err
 		}
-		if e.share.source() == from {
-			held = plus(held, int64(e.size), 1)
+		if e.Share.Source() == from {
+			held = format.Plus(held, int64(e.Size), 1)
 		}
 	}
 	return held, nil
@@ -352,8 +297,8 @@ func (l *recordLog) countMailboxShare(o owner, from share) (held storage.Totals,
 
 // mailboxShare is what a source holds of one mailbox.
 type mailboxShare struct {
-	mailbox owner
-	from    share
+	mailbox format.Owner
+	from    format.Share
 }
 
 // mailboxShares are the totals that had to be counted, so that a source cannot make the store

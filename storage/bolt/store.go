@@ -19,6 +19,7 @@ import (
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskwatch"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/pagecache"
@@ -80,11 +81,11 @@ type Store struct {
 	noteChanges noteChanges
 	evictions   policyroom.Evictions
 	keepExpired bool // a damaged page is next to the expired records; used by the writer only
-	// These never change while the store is open: see logState.oldTTLMillis.
+	// These never change while the store is open: see format.LogState.oldTTLMillis.
 	oldMessageTTLMillis, oldHookTTLMillis int64
 	challengeDamage                       error // the damage that Open has found in a saved challenge
 
-	buffers   sync.Pool // *[pieceBytes]byte buffers for reading large bodies
+	buffers   sync.Pool // *[format.PieceBytes]byte buffers for reading large bodies
 	closeOnce func() error
 }
 
@@ -151,7 +152,7 @@ func openFile(path string, o Options) (_ *Store, err error) {
 	}
 	s := &Store{opts: o.withDefaults(), path: path, absolute: absolute, db: db, dbFile: f, challenges: challenge.New(o.Options), copying: make(chan struct{}, 1)}
 	s.policies.caps = o.Policies
-	s.buffers.New = func() any { return new([pieceBytes]byte) }
+	s.buffers.New = func() any { return new([format.PieceBytes]byte) }
 	if err := s.start(); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
@@ -216,27 +217,27 @@ func (s *Store) loadRedo() error {
 func (s *Store) load() error {
 	var ageKnown, challenges bool
 	err := s.viewNow(func(tx *layered.Tx) (err error) {
-		head := tx.Bucket(headBucket)
-		if n := copy(s.names.Secret[:], head.Get(secretKey)); n != ids.SecretBytes {
-			return fmt.Errorf("a secret of %d bytes: %w", n, errDamaged)
+		head := tx.Bucket(format.HeadBucket)
+		if n := copy(s.names.Secret[:], head.Get(format.SecretKey)); n != ids.SecretBytes {
+			return fmt.Errorf("a secret of %d bytes: %w", n, storage.ErrDamaged)
 		}
-		mail, errMail := readState(tx, totalsKey)
-		hooks, errHooks := readState(tx, hookTotalsKey)
+		mail, errMail := format.ReadState(tx, format.TotalsKey)
+		hooks, errHooks := format.ReadState(tx, format.HookTotalsKey)
 		if err := errors.Join(errMail, errHooks); err != nil {
 			return err
 		}
-		s.oldMessageTTLMillis, s.oldHookTTLMillis = mail.oldTTLMillis, hooks.oldTTLMillis
-		s.deliveries.Begin(tx.Bucket(hookLogBucket).Sequence())
-		challenges = tx.Bucket(challengeBucket).Exists()
-		if err := checkNothingLost(tx); err != nil {
-			s.damaged("the "+kindOf(headBucket).name, err)
+		s.oldMessageTTLMillis, s.oldHookTTLMillis = mail.OldTTLMillis, hooks.OldTTLMillis
+		s.deliveries.Begin(tx.Bucket(format.HookLogBucket).Sequence())
+		challenges = tx.Bucket(format.ChallengeBucket).Exists()
+		if err := format.CheckNothingLost(tx); err != nil {
+			s.damaged("the "+format.KindOf(format.HeadBucket).Name, err)
 		}
 		shares, err := loadShares(tx)
 		if err != nil { // the rest of the mail is worth more than exact shares
 			s.damaged("the index of the mail", err)
 		}
 		s.shares.Store(shares)
-		s.age, ageKnown, err = age.Restore(s.opts.Clock, head.Get(clockKey))
+		s.age, ageKnown, err = age.Restore(s.opts.Clock, head.Get(format.ClockKey))
 		return err
 	})
 	if err != nil || !challenges {
@@ -304,22 +305,22 @@ func (s *Store) saveForRestart(live []challenge.Saved) {
 // mailLog returns the log of mail. Its records are envelopes, and their owners are mailboxes.
 func (s *Store) mailLog(tx *layered.Tx, age time.Duration) recordLog {
 	c := s.opts.Caps
-	l := openLog(tx, mailLayout, s.opts.MessageTTL, age, logCaps{
+	l := openLog(tx, format.MailLayout, s.opts.MessageTTL, age, logCaps{
 		all:   storage.Totals{Bytes: c.TotalBytes, Messages: c.TotalMessages},
 		owner: storage.Totals{Bytes: c.RecipientBytes, Messages: c.RecipientMessages},
 	})
-	l.oldTTLMillis, l.store = s.oldMessageTTLMillis, s
+	l.OldTTLMillis, l.store = s.oldMessageTTLMillis, s
 	return l
 }
 
 // hookLog returns the log of deliveries. Their owners are hooks.
 func (s *Store) hookLog(tx *layered.Tx, age time.Duration) recordLog {
 	c := s.opts.Hooks
-	l := openLog(tx, hookLayout, s.opts.HookTTL, age, logCaps{
+	l := openLog(tx, format.HookLayout, s.opts.HookTTL, age, logCaps{
 		all:   storage.Totals{Bytes: c.Bytes, Messages: c.Deliveries},
 		owner: storage.Totals{Bytes: c.HookBytes, Messages: c.HookDeliveries},
 	})
-	l.oldTTLMillis, l.store = s.oldHookTTLMillis, s
+	l.OldTTLMillis, l.store = s.oldHookTTLMillis, s
 	return l
 }
 

@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/stream"
 )
@@ -32,19 +33,19 @@ func (s *Store) mustStream() bool {
 
 // stream writes a copy of the store as it is in from, and syncs it.
 func (c *copier) stream(ctx context.Context, f *os.File, from *layered.Tx) error {
-	version, err := checkSchema(from)
+	version, err := format.CheckSchema(from)
 	if err != nil {
 		return err
 	}
-	c.trees = trees(version)
+	c.trees = format.Trees(version)
 	return stream.Write(streamedFile{ctx, c, f}, func(root *stream.Bucket) error {
 		return c.streamBucket(root, from.Top(), nil)
 	})
 }
 
 // streamBucket copies what a backup needs of the bucket at path.
-func (c *copier) streamBucket(to *stream.Bucket, from tree, path bucketPath) error {
-	if len(path) == 1 && bytes.Equal(path[0], headBucket) {
+func (c *copier) streamBucket(to *stream.Bucket, from tree, path format.Path) error {
+	if len(path) == 1 && bytes.Equal(path[0], format.HeadBucket) {
 		return c.streamHead(to, from)
 	}
 	return from.ForEach(func(key, value []byte) error {
@@ -53,7 +54,7 @@ func (c *copier) streamBucket(to *stream.Bucket, from tree, path bucketPath) err
 		}
 		path := append(slices.Clip(path), key)
 		inner := from.Bucket(key)
-		if !slices.ContainsFunc(c.trees, path.overlaps) {
+		if !slices.ContainsFunc(c.trees, path.Overlaps) {
 			return nil
 		}
 		return to.Nest(key, inner.Sequence(), func(to *stream.Bucket) error { return c.streamBucket(to, inner, path) })
@@ -67,14 +68,6 @@ func (c *copier) streamHead(to *stream.Bucket, from tree) error {
 		err = cmp.Or(err, to.Put([]byte(key), head[key]))
 	}
 	return err
-}
-
-func sumOfHead(head map[string][]byte) []byte {
-	var h headSum
-	for _, key := range slices.Sorted(maps.Keys(head)) {
-		h.add([]byte(key), head[key])
-	}
-	return h.encode()
 }
 
 // streamedFile treats each write like a step of the copier.

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/clock"
 )
 
@@ -24,7 +25,7 @@ func streaming() Options {
 
 // newLargeAndSmall returns the file of a store with every kind of record, and with bodies in buckets of their own.
 func newLargeAndSmall(t *testing.T) []byte {
-	raw := changeStore(t, newEveryKind(t, 60), func(tx *bbolt.Tx) error { return tx.DeleteBucket(copiedBucket) })
+	raw := changeStore(t, newEveryKind(t, 60), func(tx *bbolt.Tx) error { return tx.DeleteBucket(format.CopiedBucket) })
 	path := writeStore(t, raw)
 	s := mustOpen(t, path, everyKindOptions())
 	for i := range 40 {
@@ -83,7 +84,7 @@ func TestAStreamedCopySurvivesTheLossOfItsRoot(t *testing.T) {
 	raw, err := os.ReadFile(copyOf(t, mustOpen(t, writeStore(t, newLargeAndSmall(t)), streaming())))
 	must(t, err)
 	want, _ := salvageFile(t, raw)
-	if got, lost := salvageFile(t, zeroRoot(t, raw, bucketPath{headBucket})); !slices.Equal(got, want) || len(lost) != 1 {
+	if got, lost := salvageFile(t, zeroRoot(t, raw, format.Path{format.HeadBucket})); !slices.Equal(got, want) || len(lost) != 1 {
 		t.Errorf("Salvage has copied %v and lost %q; want %v, and one line", got, lost, want)
 	}
 }

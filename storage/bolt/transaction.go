@@ -1,7 +1,6 @@
 package bolt
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -10,14 +9,11 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/internal/age"
-	"github.com/holdmail/holdmail/storage/internal/ids"
 )
-
-// appendFill packs the pages of a bucket in which most keys are added at the end.
-const appendFill = 0.95
 
 // txn is one write transaction. Only the writer uses it.
 type txn struct {
@@ -33,7 +29,7 @@ type txn struct {
 // newTxn begins the work of a transaction.
 func newTxn(tx *layered.Tx, s *Store) (*txn, error) {
 	age, now := s.age.Now()
-	t := &txn{tx: tx, mail: s.mailLog(tx, age), hooks: s.hookLog(tx, age), now: now, headWhole: checkHead(tx) == nil}
+	t := &txn{tx: tx, mail: s.mailLog(tx, age), hooks: s.hookLog(tx, age), now: now, headWhole: format.CheckHead(tx) == nil}
 	t.loadShares(s, age)
 	return t, errors.Join(t.mail.loadState(tx), t.hooks.loadState(tx))
 }
@@ -52,7 +48,7 @@ func (t *txn) loadShares(s *Store, age time.Duration) {
 	}
 	ledger := &shareLedger{
 		shareTotals: *s.shares.Load(), counted: counted.mailboxes, limits: s.opts.Shares,
-		known: knownOwners{treeOf(t.tx, ownerBucket), age, &counted.owners},
+		known: knownOwners{format.TreeOf(t.tx, format.OwnerBucket), age, &counted.owners},
 	}
 	s.counted = nil // keepCounted puts it back
 	t.keepCounted = func() { s.counted = counted }
@@ -67,7 +63,7 @@ func (t *txn) loadShares(s *Store, age time.Duration) {
 func (s *Store) commitAnyway(t *txn) error {
 	t.forced = true
 	t.tx.NeedCommit()
-	return t.tx.Bucket(headBucket).Put(clockKey, s.age.Save())
+	return t.tx.Bucket(format.HeadBucket).Put(format.ClockKey, s.age.Save())
 }
 
 // expire removes expired mail and deliveries until it has removed enough copies or
@@ -96,23 +92,23 @@ func (t *txn) finish(a *age.Clock) error {
 	if err := t.writeExpiredCopies(); err != nil {
 		return err
 	}
-	err := errors.Join(t.mail.saveState(t.tx), t.hooks.saveState(t.tx), t.tx.Bucket(headBucket).Put(clockKey, a.Save()))
+	err := errors.Join(t.mail.saveState(t.tx), t.hooks.saveState(t.tx), t.tx.Bucket(format.HeadBucket).Put(format.ClockKey, a.Save()))
 	if err != nil || !t.headWhole { // a damaged head keeps its wrong checksum
 		return err
 	}
-	return sumHead(t.tx)
+	return format.SumHead(t.tx)
 }
 
 // acknowledgeMail removes the owner's copy of an envelope, and remembers that the person
 // removes mail. It reports whether there was one and it was unexpired.
-func (t *txn) acknowledgeMail(key []byte, o, person owner) (bool, error) {
+func (t *txn) acknowledgeMail(key []byte, o, person format.Owner) (bool, error) {
 	e, _, err := t.mail.entry(o, key)
 	if err != nil {
 		return false, err
 	}
-	ok, err := t.mail.acknowledge(key, []owner{o})
+	ok, err := t.mail.acknowledge(key, []format.Owner{o})
 	if ok && err == nil {
-		err = t.mail.shares.known.removed(person, e.share.source())
+		err = t.mail.shares.known.removed(person, e.Share.Source())
 	}
 	return ok, err
 }
@@ -176,22 +172,3 @@ func (s *Store) viewNow(fn func(*layered.Tx) error) error {
 
 // tree is a bucket whose pages are checked before bbolt uses them.
 type tree = layered.Tree
-
-// treeOf returns a bucket at the top of the file.
-func treeOf(tx *layered.Tx, name []byte) tree { return tx.Bucket(name).Checking(canHave) }
-
-// canHave reports whether a key has the length of those in a bucket. No branch says what is in the root of a tree, so
-// the mail would seem to be gone if a page of another tree were there.
-func canHave(bucket, key []byte) bool {
-	const sequence, id = 8, len(ids.Delivery{})
-	n := len(key)
-	switch {
-	case bytes.Equal(bucket, mailIndexBucket):
-		return n == len(owner{})+sequence
-	case bytes.Equal(bucket, logBucket):
-		return n == sequence || n == sequence+1 || n == 1+8+sequence
-	case bytes.Equal(bucket, hookLogBucket):
-		return n == id || n == id+1 || n == 1+len(owner{}) || n == 1+8+id
-	}
-	return true
-}

@@ -4,22 +4,17 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"iter"
 	"slices"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 // The bucket copied says which envelopes were copied from another store, and where they are here. It changes
 // in the same commit as the mail. A copy can therefore be interrupted at any moment, and continued.
-
-var (
-	expiresKey  = []byte("expires")           // a key in copiedBucket
-	removingKey = []byte("removal has begun") // a key in the bucket of an origin; it is longer than a position, and sorts after all positions
-)
 
 // Copy keeps envelopes of another store in one commit. It ignores those that were copied before, even if
 // their owners have removed them since. They count towards the caps, which Copy does not check if they are large
@@ -44,52 +39,42 @@ func (t *Transfer) Copy(ctx context.Context, from storage.Origin, envelopes []st
 }
 
 func (t *txn) copy(from storage.Origin, e storage.ReadEnvelope) error {
-	all, err := t.tx.Top().CreateBucketIfNotExists(copiedBucket)
+	all, err := t.tx.Top().CreateBucketIfNotExists(format.CopiedBucket)
 	if err != nil {
 		return err
 	}
 	if _, err := all.CreateBucketIfNotExists(from[:]); err != nil {
 		return err
 	}
-	copied, position := copiedFrom(t.tx, from), sequenceKey(e.Position)
+	copied, position := copiedFrom(t.tx, from), format.SequenceKey(e.Position)
 	if copied.Get(position) != nil {
 		return nil
 	}
-	a := addition{received: e.Received, ttl: e.Left, body: e.Content, checksum: checksum(e.Content), note: e.Note, shortened: e.Shortened}
+	a := addition{received: e.Received, ttl: e.Left, body: e.Content, checksum: format.Checksum(e.Content), note: e.Note, shortened: e.Shortened}
 	if e.Note != nil {
 		a.noteRoomBytes = max(e.NoteRoom, len(e.Note))
 	}
 	for _, c := range e.Copies {
-		a.owners = append(a.owners, owner(c.Owner))
+		a.owners = append(a.owners, format.Owner(c.Owner))
 	}
 	sequence, err := t.mail.append(a)
 	if err != nil {
 		return err
 	}
-	copied.Fill(appendFill)
-	if err := copied.Put(position, withSum(position, sequenceKey(sequence))); err != nil {
+	copied.Fill(format.AppendFill)
+	if err := copied.Put(position, format.WithSum(position, format.SequenceKey(sequence))); err != nil {
 		return err
 	}
 	expires := uint64((t.mail.age + e.Left).Milliseconds())
-	if before, err := copiedValue(expiresKey, all.Get(expiresKey)); err == nil && binary.BigEndian.Uint64(before) >= expires {
+	if before, err := format.CopiedValue(format.ExpiresKey, all.Get(format.ExpiresKey)); err == nil && binary.BigEndian.Uint64(before) >= expires {
 		return nil
 	}
-	return all.Put(expiresKey, withSum(expiresKey, binary.BigEndian.AppendUint64(nil, expires)))
-}
-
-// copiedValue returns the sequence or the time in b.
-func copiedValue(key, b []byte) ([]byte, error) { return sizedValue(key, b, 8) }
-
-func checkCopied(key, b []byte) (err error) {
-	if !bytes.Equal(key, removingKey) { // only its presence counts
-		_, err = copiedValue(key, b)
-	}
-	return err
+	return all.Put(format.ExpiresKey, format.WithSum(format.ExpiresKey, binary.BigEndian.AppendUint64(nil, expires)))
 }
 
 // copiedFrom returns a tree without a bucket if nothing is being copied from there.
 func copiedFrom(tx *layered.Tx, from storage.Origin) tree {
-	if all := treeOf(tx, copiedBucket); all.Exists() {
+	if all := format.TreeOf(tx, format.CopiedBucket); all.Exists() {
 		return all.Bucket(from[:])
 	}
 	return tree{}
@@ -99,7 +84,7 @@ func copiedFrom(tx *layered.Tx, from storage.Origin) tree {
 // an envelope.
 func (t *Transfer) Copied(ctx context.Context, from storage.Origin) iter.Seq2[storage.CopiedEnvelope, error] {
 	return func(yield func(storage.CopiedEnvelope, error) bool) {
-		position := sequenceKey(0)
+		position := format.SequenceKey(0)
 		list(ctx, t.store, yield, func(tx *layered.Tx) (storage.CopiedEnvelope, bool, error) {
 			copied := copiedFrom(tx, from)
 			if !copied.Exists() {
@@ -121,8 +106,8 @@ func (t *Transfer) Copied(ctx context.Context, from storage.Origin) iter.Seq2[st
 }
 
 func (t *Transfer) copied(tx *layered.Tx, position, mark []byte) (storage.CopiedEnvelope, error) {
-	e := storage.CopiedEnvelope{Position: sequenceOf(position)}
-	key, err := copiedValue(position, mark)
+	e := storage.CopiedEnvelope{Position: format.SequenceOf(position)}
+	key, err := format.CopiedValue(position, mark)
 	if err != nil {
 		return e, err
 	}
@@ -132,7 +117,7 @@ func (t *Transfer) copied(tx *layered.Tx, position, mark []byte) (storage.Copied
 		return e, err
 	}
 	msg := t.store.Mailbox().message(noteOwner, key, r)
-	e.Copies, e.Size, e.Checksum, e.Body = int(r.copies), msg.Size, r.checksum, msg.Body
+	e.Copies, e.Size, e.Checksum, e.Body = int(r.Copies), msg.Size, r.Checksum, msg.Body
 	return e, nil
 }
 
@@ -142,7 +127,7 @@ func (t *Transfer) Update(ctx context.Context, from storage.Origin, envelopes []
 	for some := range slices.Chunk(envelopes, maxAcknowledged) {
 		err := t.store.writer.do(ctx, &task{work: func(t *txn) error {
 			copied := copiedFrom(t.tx, from)
-			if !copied.Exists() || copied.Get(removingKey) != nil {
+			if !copied.Exists() || copied.Get(format.RemovingKey) != nil {
 				return nil
 			}
 			for _, e := range some {
@@ -161,12 +146,12 @@ func (t *Transfer) Update(ctx context.Context, from storage.Origin, envelopes []
 
 // update gives the record that was copied from e the note of e, and removes the copies that e lacks.
 func (l *recordLog) update(copied tree, e storage.KeptEnvelope) error {
-	position := sequenceKey(e.Position)
+	position := format.SequenceKey(e.Position)
 	mark := copied.Get(position)
 	if mark == nil {
 		return nil
 	}
-	key, err := copiedValue(position, mark)
+	key, err := format.CopiedValue(position, mark)
 	if err != nil {
 		return err
 	}
@@ -183,8 +168,8 @@ func (l *recordLog) update(copied tree, e storage.KeptEnvelope) error {
 	if err != nil {
 		return err
 	}
-	gone := slices.DeleteFunc(owners, func(o owner) bool {
-		return slices.ContainsFunc(e.Copies, func(c storage.KeptCopy) bool { return owner(c.Owner) == o })
+	gone := slices.DeleteFunc(owners, func(o format.Owner) bool {
+		return slices.ContainsFunc(e.Copies, func(c storage.KeptCopy) bool { return format.Owner(c.Owner) == o })
 	})
 	if len(gone) == 0 {
 		return nil
@@ -196,7 +181,7 @@ func (l *recordLog) update(copied tree, e storage.KeptEnvelope) error {
 // BeginRemoval must be called before mail that was copied is removed at the other store. Otherwise Update would
 // remove it here too.
 func (t *Transfer) BeginRemoval(ctx context.Context, from storage.Origin) error {
-	return t.change(ctx, from, func(all tree) error { return all.Bucket(from[:]).Put(removingKey, []byte{1}) })
+	return t.change(ctx, from, func(all tree) error { return all.Bucket(from[:]).Put(format.RemovingKey, []byte{1}) })
 }
 
 // EndRemoval forgets which envelopes were copied, once the other store has none of them.
@@ -210,7 +195,7 @@ func (t *Transfer) change(ctx context.Context, from storage.Origin, fn func(all 
 		if !copiedFrom(t.tx, from).Exists() {
 			return nil
 		}
-		return fn(t.tx.Bucket(copiedBucket))
+		return fn(t.tx.Bucket(format.CopiedBucket))
 	}})
 }
 
@@ -223,7 +208,7 @@ func (s *Store) forgetCopied(ctx context.Context) {
 			if !s.copiedHasExpired(t.tx) { // more mail was copied meanwhile
 				return nil
 			}
-			return t.tx.Top().DeleteBucket(copiedBucket)
+			return t.tx.Top().DeleteBucket(format.CopiedBucket)
 		}})
 	}
 	if err != nil && ctx.Err() == nil {
@@ -232,24 +217,11 @@ func (s *Store) forgetCopied(ctx context.Context) {
 }
 
 func (s *Store) copiedHasExpired(tx *layered.Tx) bool {
-	all := treeOf(tx, copiedBucket)
+	all := format.TreeOf(tx, format.CopiedBucket)
 	if !all.Exists() {
 		return false
 	}
-	saved := all.Get(expiresKey) // a salvage may have lost it
-	expires, err := copiedValue(expiresKey, saved)
-	return saved == nil || err == nil && millis(expires) < s.age.Age()
-}
-
-var errCopying = errors.New("mail is being copied here from another store")
-
-// isCopying reports whether mail is being copied from another store.
-func isCopying(tx *layered.Tx) bool {
-	all := tx.Bucket(copiedBucket)
-	return all.Exists() && all.ForEach(func(_, value []byte) error {
-		if value == nil {
-			return errCopying
-		}
-		return nil
-	}) != nil
+	saved := all.Get(format.ExpiresKey) // a salvage may have lost it
+	expires, err := format.CopiedValue(format.ExpiresKey, saved)
+	return saved == nil || err == nil && format.Millis(expires) < s.age.Age()
 }

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/clock"
 )
@@ -33,7 +34,7 @@ func TestTheListOfCopiedMailGoesOnceThatHasExpired(t *testing.T) {
 		}
 		s = mustOpen(t, path, o)
 		err := s.view(func(tx *layered.Tx) error {
-			if got := tx.Bucket(copiedBucket).Exists(); got != want {
+			if got := tx.Bucket(format.CopiedBucket).Exists(); got != want {
 				t.Errorf("the list exists: %v; want %v", got, want)
 			}
 			return nil
@@ -58,7 +59,7 @@ func TestTheListOfCopiedMailGoesWithoutARestart(t *testing.T) {
 	running.Go(func() { s.keepCompact(ctx, ticks) })
 	defer running.Wait()
 	defer stop()
-	for _, want := range []error{errCopying, nil} {
+	for _, want := range []error{format.ErrCopying, nil} {
 		ticks <- time.Time{}
 		ticks <- time.Time{} // the first tick has had its effect
 		if _, err := s.Compact(t.Context()); !errors.Is(err, want) {
@@ -108,13 +109,13 @@ func TestADamagedListOfCopiedMailStopsATransfer(t *testing.T) {
 	raw := fileOf(t, func(s *Store) {
 		must(t, s.Transfer().Copy(t.Context(), otherStore(), []storage.ReadEnvelope{envelopeAt(1, 4)}))
 	})
-	s := openLater(t, writeStore(t, flipFirst(t, raw, copiedBucket, 7, 2)), 0)
+	s := openLater(t, writeStore(t, flipFirst(t, raw, format.CopiedBucket, 7, 2)), 0)
 	var errList error
 	for _, errList = range s.Transfer().Copied(t.Context(), otherStore()) {
 	}
 	errUpdate := s.Transfer().Update(t.Context(), otherStore(), []storage.KeptEnvelope{{Position: 1}})
-	if !errors.Is(errList, errDamaged) || !errors.Is(errUpdate, errDamaged) {
-		t.Errorf("Copied ends with %v, and Update = %v; want %v from both", errList, errUpdate, errDamaged)
+	if !errors.Is(errList, storage.ErrDamaged) || !errors.Is(errUpdate, storage.ErrDamaged) {
+		t.Errorf("Copied ends with %v, and Update = %v; want %v from both", errList, errUpdate, storage.ErrDamaged)
 	}
 }
 
@@ -124,8 +125,8 @@ func TestATransferGoesOnAfterADamagedEntry(t *testing.T) {
 		s.mustAdd(t, []byte("whole"), "bob")
 	})
 	raw = changeStore(t, raw, func(tx *bbolt.Tx) error {
-		err := tx.Bucket(mailIndexBucket).Put(entryKey(ownerOf("ann"), sequenceKey(1)), []byte{1})
-		return errors.Join(err, tx.Bucket(headBucket).Put(closedKey, sequenceKey(uint64(tx.ID()))))
+		err := tx.Bucket(format.MailIndexBucket).Put(format.EntryKey(format.OwnerOf("ann"), format.SequenceKey(1)), []byte{1})
+		return errors.Join(err, tx.Bucket(format.HeadBucket).Put(format.ClosedKey, format.SequenceKey(uint64(tx.ID()))))
 	})
 	var copies []int
 	for e, err := range openLater(t, writeStore(t, raw), 0).Transfer().Envelopes(t.Context()) {
@@ -141,7 +142,7 @@ func TestTheListOfCopiedMailStaysIfACopyComesBeforeItsRemoval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, s := t.Context(), mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
 		write := func(work func(*txn) error) { must(t, s.writer.do(ctx, &task{work: work})) }
-		write(func(t *txn) error { _, err := t.tx.Top().CreateBucket(copiedBucket); return err }) // an empty list has expired
+		write(func(t *txn) error { _, err := t.tx.Top().CreateBucket(format.CopiedBucket); return err }) // an empty list has expired
 		queued := make(chan struct{})
 		var calls sync.WaitGroup
 		for _, call := range []func(){

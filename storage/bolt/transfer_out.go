@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/internal/ids"
 )
@@ -31,13 +32,13 @@ func (t *Transfer) Origin(context.Context) (o storage.Origin, err error) {
 // an envelope. Envelopes does not yield those that arrive after it has begun, and ends after an error.
 func (t *Transfer) Envelopes(ctx context.Context) iter.Seq2[storage.KeptEnvelope, error] {
 	return func(yield func(storage.KeptEnvelope, error) bool) {
-		key, last := sequenceKey(0), uint64(0)
+		key, last := format.SequenceKey(0), uint64(0)
 		list(ctx, t.store, yield, func(tx *layered.Tx) (e storage.KeptEnvelope, ok bool, err error) {
 			l := t.store.mailLog(tx, t.store.age.Age())
 			if last == 0 {
 				last = l.records.Sequence()
 			}
-			var r record
+			var r format.Record
 			if key, r, ok, err = l.nextUnexpired(l.all(), key, last); !ok {
 				return e, false, err
 			}
@@ -47,26 +48,26 @@ func (t *Transfer) Envelopes(ctx context.Context) iter.Seq2[storage.KeptEnvelope
 	}
 }
 
-func (t *Transfer) kept(l *recordLog, key []byte, r record) (storage.KeptEnvelope, error) {
+func (t *Transfer) kept(l *recordLog, key []byte, r format.Record) (storage.KeptEnvelope, error) {
 	msg := t.store.Mailbox().message(noteOwner, key, r)
 	e := storage.KeptEnvelope{
-		Position: sequenceOf(key), Received: msg.Received, Left: l.timeLeft(key, r), Size: msg.Size, Body: msg.Body, NoteRoom: int(r.noteRoomBytes),
+		Position: format.SequenceOf(key), Received: msg.Received, Left: l.timeLeft(key, r), Size: msg.Size, Body: msg.Body, NoteRoom: int(r.NoteRoomBytes),
 	}
 	e.Note, _ = l.note(key, r)
 	like, _ := l.anyEntry(key, r) // copyOwners has the same errors
-	e.Shortened = like.shortened()
+	e.Shortened = like.Shortened()
 	owners, err := l.copyOwners(key, r)
 	for _, o := range owners {
 		e.Copies = append(e.Copies, storage.KeptCopy{ID: t.store.names.ID(o, e.Position), Owner: storage.Name(o)})
 	}
-	if errors.Is(err, errDamaged) {
+	if errors.Is(err, storage.ErrDamaged) {
 		err = nil
 	}
 	return e, err
 }
 
 // copyOwners returns the owners that still have a copy of a record.
-func (l *recordLog) copyOwners(key []byte, r record) (left []owner, err error) {
+func (l *recordLog) copyOwners(key []byte, r format.Record) (left []format.Owner, err error) {
 	owners, err := l.ownersOf(key, r)
 	for _, o := range owners {
 		if _, ok, err := l.entry(o, key); err != nil {
@@ -86,7 +87,7 @@ func (t *Transfer) Policies(ctx context.Context) iter.Seq2[storage.KeptPolicy, e
 		var damage error // the damage in the record with that key
 		pass := func(p storage.KeptPolicy, err error) bool { return yield(p, cmp.Or(err, damage)) }
 		list(ctx, t.store, pass, func(tx *layered.Tx) (p storage.KeptPolicy, ok bool, err error) {
-			c := policiesOf(tx).Cursor()
+			c := format.PoliciesOf(tx).Cursor()
 			for k, v := c.Seek(key); k != nil; k, v = c.Next() {
 				if !bytes.Equal(k, key) {
 					key = bytes.Clone(k)
@@ -101,26 +102,26 @@ func (t *Transfer) Policies(ctx context.Context) iter.Seq2[storage.KeptPolicy, e
 
 func (t *Transfer) policy(key, value []byte) (p storage.KeptPolicy, damage error) {
 	if len(key) == len(p.Persona)+len(p.Recipient) {
-		p.Persona, p.Recipient = storage.Name(key), storage.Name(policyOwner(key))
+		p.Persona, p.Recipient = storage.Name(key), storage.Name(format.PolicyOwner(key))
 	}
 	entry, err := t.store.readPolicy(key, value)
 	if err != nil {
-		return p, storage.DamagedPolicyError{Entry: kindOf(policyBucket).entryName(key), Recipient: p.Recipient}
+		return p, storage.DamagedPolicyError{Entry: format.KindOf(format.PolicyBucket).EntryName(key), Recipient: p.Recipient}
 	}
-	p.PolicyRecord = entry.record()
+	p.PolicyRecord = entry.Record()
 	return p, nil
 }
 
 // SetPolicy keeps a policy record of another store, unless this one has the same revision or a newer one. It
 // ignores the caps.
 func (t *Transfer) SetPolicy(ctx context.Context, p storage.KeptPolicy) error {
-	key := join(p.Persona[:], p.Recipient[:])
+	key := format.Join(p.Persona[:], p.Recipient[:])
 	s := t.store
 	err := s.writer.do(ctx, &task{bytes: len(p.Document), pages: policyPages(len(p.Document)), work: func(t *txn) error {
-		if before, _ := decodePolicy(key, policiesOf(t.tx).Get(key)); before.revision > 0 && before.revision >= p.Revision {
+		if before, _ := format.DecodePolicy(key, format.PoliciesOf(t.tx).Get(key)); before.Revision > 0 && before.Revision >= p.Revision {
 			return nil
 		}
-		return s.putPolicy(t, key, policyEntry{revision: p.Revision, used: t.mail.age, document: p.Document})
+		return s.putPolicy(t, key, format.Policy{Revision: p.Revision, Used: t.mail.age, Document: p.Document})
 	}})
 	if err != nil {
 		return fmt.Errorf("copying a policy: %w", err)
@@ -136,7 +137,7 @@ func (t *Transfer) AddDelivery(ctx context.Context, d storage.Delivery, left tim
 		return fmt.Errorf("copying a delivery: %w", storage.ErrInvalidID)
 	}
 	t.store.deliveries.Pass(id.Sequence()) // a list ends at the last id
-	a := addition{owners: []owner{owner(d.Hook)}, computer: d.Computer, received: d.Received, ttl: left, body: d.Sealed, checksum: checksum(d.Sealed)}
+	a := addition{owners: []format.Owner{format.Owner(d.Hook)}, computer: d.Computer, received: d.Received, ttl: left, body: d.Sealed, checksum: format.Checksum(d.Sealed)}
 	err := t.store.add(ctx, &task{bytes: len(d.Sealed), pages: depositPages(len(d.Sealed), 1), work: func(t *txn) error {
 		if err := t.hooks.add(id[:], a); !errors.Is(err, errExists) {
 			return err
@@ -157,7 +158,7 @@ func originOf(secret []byte) (o storage.Origin) {
 // Newest returns the highest positions that an envelope and a delivery have had. A copy of the file has had the same.
 func (t *Transfer) Newest() (envelope, delivery uint64, err error) {
 	err = t.store.view(func(tx *layered.Tx) error {
-		envelope, delivery = treeOf(tx, logBucket).Sequence(), treeOf(tx, hookLogBucket).Sequence()
+		envelope, delivery = format.TreeOf(tx, format.LogBucket).Sequence(), format.TreeOf(tx, format.HookLogBucket).Sequence()
 		return nil
 	})
 	return envelope, delivery, err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
@@ -16,30 +17,30 @@ func (s *Store) upgrade() error {
 	var version int
 	var claimed bool
 	err := s.viewNow(func(tx *layered.Tx) (err error) {
-		if version, err = checkSchema(tx); err != nil {
+		if version, err = format.CheckSchema(tx); err != nil {
 			return err
 		}
-		if err := checkHead(tx); err != nil || version < schemaVersion {
+		if err := format.CheckHead(tx); err != nil || version < format.Version {
 			return err
 		}
-		c, err := readComputers(tx)
-		claimed = c.first != storage.Computer{} || len(o.Computers) != 1
+		c, err := format.ReadComputers(tx)
+		claimed = c.First != storage.Computer{} || len(o.Computers) != 1
 		return err
 	})
 	if err != nil || claimed {
 		return err
 	}
 	err = s.update(func(tx *layered.Tx) error {
-		if err := putSchema(tx); err != nil {
+		if err := format.PutSchema(tx); err != nil {
 			return err
 		}
 		if err := upgradeComputers(tx, version, o.Computers); err != nil || version >= 3 {
 			return err
 		}
-		return errors.Join(upgradeState(tx, totalsKey, o.MessageTTL), upgradeState(tx, hookTotalsKey, o.HookTTL))
+		return errors.Join(format.UpgradeState(tx, format.TotalsKey, o.MessageTTL), format.UpgradeState(tx, format.HookTotalsKey, o.HookTTL))
 	})
 	if err != nil {
-		return fmt.Errorf("upgrading it from version %d to %d: %w", version, schemaVersion, err)
+		return fmt.Errorf("upgrading it from version %d to %d: %w", version, format.Version, err)
 	}
 	return nil
 }
@@ -47,21 +48,21 @@ func (s *Store) upgrade() error {
 // upgradeComputers counts the deliveries of a version before 5 as the deliveries of one home computer. If there is only
 // one now, it is that one.
 func upgradeComputers(tx *layered.Tx, version int, now []storage.Computer) error {
-	c, err := readComputers(tx)
+	c, err := format.ReadComputers(tx)
 	if err != nil {
 		return err
 	}
 	if version < 5 {
-		s, err := readState(tx, hookTotalsKey)
+		s, err := format.ReadState(tx, format.HookTotalsKey)
 		if err != nil {
 			return err
 		}
-		if s.totals.Messages > 0 {
-			c.count(storage.Computer{}, s.totals.Bytes, s.totals.Messages)
+		if s.Totals.Messages > 0 {
+			c.Count(storage.Computer{}, s.Totals.Bytes, s.Totals.Messages)
 		}
 	}
 	if len(now) == 1 {
-		c.claim(now[0])
+		c.Claim(now[0])
 	}
-	return c.write(tx)
+	return c.Write(tx)
 }

@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/internal/sparsetest"
@@ -139,7 +140,7 @@ func upgradeFile(db *bbolt.DB, o storage.Options) error {
 
 // A crash during an upgrade must leave the old version or the new one.
 func TestUpgradeIsOneCommit(t *testing.T) {
-	for version := 1; version < schemaVersion; version++ {
+	for version := 1; version < format.Version; version++ {
 		path := unpack(t, fmt.Sprintf("version%d-crashed.db.gz", version), t.TempDir())
 		db, err := bbolt.Open(path, 0o600, boltOptions())
 		if err != nil {
@@ -165,10 +166,10 @@ func TestUpgradeFromVersion3KeepsTheStateOfTheLogs(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	states := func() (mail, hooks logState) {
+	states := func() (mail, hooks format.LogState) {
 		err := layered.View(db, nil, func(tx *layered.Tx) (err error) {
-			if mail, err = readState(tx, totalsKey); err == nil {
-				hooks, err = readState(tx, hookTotalsKey)
+			if mail, err = format.ReadState(tx, format.TotalsKey); err == nil {
+				hooks, err = format.ReadState(tx, format.HookTotalsKey)
 			}
 			return err
 		})
@@ -221,7 +222,7 @@ func (s *Store) deliver(t testing.TB, sealed []byte, hook string) (id string, er
 	if err != nil {
 		t.Fatal(err)
 	}
-	return id, s.Hooks().Add(t.Context(), storage.Delivery{ID: id, Hook: storage.Hook(ownerOf(hook)), Received: received, Sealed: sealed})
+	return id, s.Hooks().Add(t.Context(), storage.Delivery{ID: id, Hook: storage.Hook(format.OwnerOf(hook)), Received: received, Sealed: sealed})
 }
 
 func (s *Store) mustDeliver(t testing.TB, sealed []byte, hook string) (id string) {
