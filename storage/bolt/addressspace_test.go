@@ -11,10 +11,12 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/bolt/internal/file"
 	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 )
 
@@ -50,8 +52,8 @@ func useLargeStore(t *testing.T) {
 	s := mustOpen(t, path, o)
 	ids := fillLargeStore(t, s)
 	backup := saveCopy(t, func() (*os.File, error) { return s.Copy(t.Context(), func(int64) {}) })
-	if _, err := s.Compact(t.Context()); !errors.Is(err, errUnmappable) {
-		t.Errorf("Compact = %v, want %v", err, errUnmappable)
+	if _, err := s.Compact(t.Context()); err == nil || !strings.Contains(err.Error(), "no address space") {
+		t.Errorf("Compact = %v, want that the copy cannot be mapped", err)
 	}
 	must(t, s.Close())
 	must(t, os.Remove(saveCopy(t, func() (*os.File, error) { return CopyFile(t.Context(), path, func(int64) {}) })))
@@ -65,9 +67,6 @@ func useLargeStore(t *testing.T) {
 	const left = 185 // the largest copy that is mapped
 	s.mustRemove(t, "ann", ids[left:])
 	s.mustAdd(t, []byte("new"), "bob")
-	if _, err := s.isMostlyFree(t.Context()); err != nil || s.mustStream() { // as KeepCompact asks
-		t.Fatalf("a copy of %d MiB is streamed: %v", left, err)
-	}
 	done, err := s.Compact(t.Context())
 	must(t, err)
 	t.Logf("%d messages of 1 MiB: %+v", left, done)
@@ -149,7 +148,7 @@ func useTooLargeFile(t *testing.T, size int64) {
 			t.Errorf("%d bytes: %s returns %v, want the verdict TooLarge", size, name, err)
 		}
 	}
-	if got, err := fileSize(large); got != size {
+	if got, err := file.Size(large); got != size {
 		t.Errorf("the file has %d bytes, %v; want %d", got, err, size)
 	}
 
@@ -161,7 +160,7 @@ func useTooLargeFile(t *testing.T, size int64) {
 	}
 	kept, err := r.Replace()
 	must(t, err)
-	if got, err := fileSize(kept); got != size {
+	if got, err := file.Size(kept); got != size {
 		t.Errorf("a restore has kept %d bytes, %v; want %d", got, err, size)
 	}
 }

@@ -6,17 +6,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
-	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 )
@@ -102,52 +98,6 @@ func TestACopyIsTheStoreAtOneMoment(t *testing.T) {
 	}
 }
 
-func TestACopyEndsWithItsContextAndWithTheStore(t *testing.T) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
-	for range 5 {
-		s.mustAdd(t, make([]byte, 1<<20), "ann")
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	if _, err := s.Copy(ctx, func(int64) { cancel() }); !errors.Is(err, context.Canceled) {
-		t.Errorf("Copy = %v, want %v", err, context.Canceled)
-	}
-	closed := make(chan error, 1)
-	closing := sync.OnceFunc(func() {
-		go func() { closed <- s.Close() }()
-		for !s.writer.isClosed() {
-			runtime.Gosched()
-		}
-	})
-	if _, err := s.Copy(t.Context(), func(int64) { closing() }); !errors.Is(err, storage.ErrClosed) {
-		t.Errorf("Copy = %v, want %v", err, storage.ErrClosed)
-	}
-	if err := <-closed; err != nil {
-		t.Error(err)
-	}
-}
-
-func TestACopyLeavesTheDiskToMail(t *testing.T) {
-	path := newStoreFile(t, true)
-	o := smallOptions()
-	s := mustOpen(t, path, o)
-	free, _, err := s.writer.space.DiskFree()
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.writer.space.Floor = free + 1<<40 // other programs may free space meanwhile
-	if _, err := s.Copy(t.Context(), noProgress); !errors.Is(err, storage.ErrDiskFull) {
-		t.Errorf("Copy = %v, want %v", err, storage.ErrDiskFull)
-	}
-}
-
-func TestCopyFileRefusesAFileInUse(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "holdmail.db")
-	mustOpen(t, path, smallOptions())
-	if _, err := CopyFile(t.Context(), path, noProgress); !errors.Is(err, ErrInUse) {
-		t.Errorf("CopyFile = %v, want %v", err, ErrInUse)
-	}
-}
-
 // A relay that is idle commits nothing. Its mail ages in the backup as well.
 func TestACopyHasTheAgeOfTheStore(t *testing.T) {
 	o := smallOptions()
@@ -167,32 +117,6 @@ func TestACopyHasTheAgeOfTheStore(t *testing.T) {
 	}
 }
 
-// A long read transaction would make the store's file grow, and could block the writer.
-func TestNoTransactionOfACopyIsLong(t *testing.T) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
-	for i := range 100 {
-		s.mustAdd(t, make([]byte, i*1000), "ann")
-	}
-	var copied []int64 // the bytes that each transaction has copied
-	c := copier{space: s.writer.space, progress: noProgress}
-	c.from = func(fn func(*layered.Tx) error) error {
-		before := c.copiedBytes
-		defer func() { copied = append(copied, c.copiedBytes-before) }()
-		return s.view(fn)
-	}
-	f, err := c.copy(t.Context(), s.db.Path())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	if longest := slices.Max(copied); longest > stepBytes+100_000 {
-		t.Errorf("a transaction copied %d bytes", longest)
-	}
-	if last := copied[len(copied)-1]; last != 0 {
-		t.Errorf("the last transaction copied %d bytes, although nothing had changed", last)
-	}
-}
-
 func TestACopyOfAnEmptyStoreIsAStore(t *testing.T) {
 	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
 	f, err := s.Copy(t.Context(), noProgress)
@@ -200,23 +124,6 @@ func TestACopyOfAnEmptyStoreIsAStore(t *testing.T) {
 	backup.mustAdd(t, []byte("first"), "ann")
 	if _, err := backup.Recount(t.Context()); err != nil {
 		t.Error(err)
-	}
-}
-
-func TestMailThatIsRemovedDuringACopyIsNotInIt(t *testing.T) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
-	removed := slices.Concat(s.mustAdd(t, []byte("small"), "ann"), s.mustAdd(t, make([]byte, 100_000), "ann"))
-	c := copier{space: s.writer.space, progress: noProgress}
-	remove := sync.OnceFunc(func() { s.mustRemove(t, "ann", removed) })
-	c.from = func(fn func(*layered.Tx) error) error {
-		if c.copiedBytes > 0 {
-			remove()
-		}
-		return s.view(fn)
-	}
-	f, err := c.copy(t.Context(), s.db.Path())
-	if got, err := mustOpen(t, save(t, f, err), smallOptions()).Recount(t.Context()); got.Messages != 0 || err != nil {
-		t.Errorf("the copy has %d messages, %v; want none", got.Messages, err)
 	}
 }
 
@@ -230,21 +137,4 @@ func TestAStoreWithADamagedSecretIsNotCopiedButCanBeReplaced(t *testing.T) {
 	if r := mustPrepare(t, writeStore(t, raw), path); r.Known || !errors.Is(r.Unusable, storage.ErrDamaged) {
 		t.Errorf("Known = %v and Unusable = %v, want false and %v", r.Known, r.Unusable, storage.ErrDamaged)
 	}
-}
-
-func TestAStepThatEndsAtARemovedKeyContinuesThere(t *testing.T) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
-	must(t, s.Rows().Change(t.Context(), storage.RowChange{Set: []storage.Row{{Key: "stays", Value: []byte{1}}}}))
-	changeStore(t, nil, func(tx *bbolt.Tx) error {
-		to, err := tx.CreateBucket([]byte("to"))
-		must(t, err)
-		must(t, to.Put([]byte("removed"), []byte{1}))
-		return s.view(func(from *layered.Tx) error {
-			next, err := new(copier).copyTree(to, format.RowsOf(from))
-			if string(next) != "removed" {
-				t.Errorf("the next step begins at %q, want the removed key", next)
-			}
-			return err
-		})
-	})
 }

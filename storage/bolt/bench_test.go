@@ -136,7 +136,7 @@ func BenchmarkManySenders(b *testing.B) {
 			s, body := benchStore(b), make([]byte, size)
 			f := syncTime(b)
 			b.SetParallelism(64 / max(1, maxProcs()))
-			commits, members, written := s.writer.commits.Load(), s.writer.committedTasks.Load(), wchar(b)
+			written := wchar(b)
 			var sender atomic.Int64
 			b.ResetTimer()
 			b.RunParallel(func(pb *testing.PB) {
@@ -149,7 +149,6 @@ func BenchmarkManySenders(b *testing.B) {
 			f = (f + syncTime(b)) / 2
 			rate := float64(b.N) / b.Elapsed().Seconds()
 			b.ReportMetric(rate, "deposits/s")
-			b.ReportMetric(float64(s.writer.committedTasks.Load()-members)/float64(s.writer.commits.Load()-commits), "batch")
 			b.ReportMetric(100*rate*2*f.Seconds()/64, "%-of-64/2f")
 			b.ReportMetric(float64(wchar(b)-written)/float64(b.N), "wchar/op")
 			b.ReportMetric(float64(f.Microseconds()), "fdatasync-µs")

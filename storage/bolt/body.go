@@ -1,6 +1,7 @@
 package bolt
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
+	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
@@ -127,7 +129,7 @@ func (b largeBody) each(buf *[format.PieceBytes]byte, fn func(piece []byte) erro
 }
 
 func (b largeBody) read(n int, buf *[format.PieceBytes]byte) (piece []byte, err error) {
-	err = b.store.view(func(tx *layered.Tx) error {
+	err = b.store.file.View(func(tx *layered.Tx) error {
 		log := format.TreeOf(tx, format.LogBucket)
 		body := log.Bucket(format.BodyKey(b.key))
 		if !body.Exists() && log.Get(b.key) != nil {
@@ -144,4 +146,38 @@ func (b largeBody) read(n int, buf *[format.PieceBytes]byte) (piece []byte, err 
 		return nil
 	})
 	return piece, err
+}
+
+// removeBody frees the pages of a record's body. If a damaged page leads to the pages of other mail, that mail would be
+// lost, so removeBody reads the body first, and leaves it in the file unless it is the one that was deposited.
+func (l *recordLog) removeBody(key []byte, r format.Record) error {
+	if err := l.checkBodyBucket(key, r); err != nil {
+		l.store.damaged(fmt.Sprintf("the body of removed record %x, which stays in the file", key), err)
+		return nil
+	}
+	return l.records.DeleteBucket(format.BodyKey(key))
+}
+
+// checkBodyBucket returns an error if a body in a bucket of its own is damaged.
+func (l *recordLog) checkBodyBucket(key []byte, r format.Record) (err error) {
+	defer guard.Recover(&err)
+	body := l.records.Bucket(format.BodyKey(key))
+	if !body.Exists() {
+		return format.ErrNoBody
+	}
+	check, size := format.BodyCheck{Record: r}, 0
+	err = body.ForEach(func(k, v []byte) error {
+		if v == nil {
+			return format.ErrBody // a bucket, with pages of other mail
+		}
+		if bytes.Equal(k, format.SharersKey) {
+			return nil
+		}
+		size += len(v)
+		return check.Add(v)
+	})
+	if err == nil && size != int(r.Size) {
+		err = format.ErrBody
+	}
+	return errors.Join(err, check.Err())
 }

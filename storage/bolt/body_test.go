@@ -69,7 +69,7 @@ func flip(t *testing.T, raw []byte, k format.Kind, key []byte, at int) (_ []byte
 // noticed reports whether a store with this file is refused, or Verify finds damage in it.
 func noticed(t *testing.T, raw []byte) bool {
 	t.Helper()
-	s, err := openCopy(raw)
+	s, err := openCopy(t, raw, smallOptions())
 	if errors.Is(err, storage.ErrDamaged) || errors.Is(err, format.ErrNewer) {
 		return true
 	}
@@ -187,9 +187,9 @@ func testACommitDoesNotHideADamagedHead(t *testing.T, o Options) {
 	o.Clock = everyKindOptions().Clock
 	s := mustOpen(t, writeStore(t, newEveryKind(t, 1)), o)
 	s.beginOverlay(t)
-	s.changePages(t, func(tx *bbolt.Tx) error {
-		return tx.Bucket(format.HeadBucket).Put(format.SecretKey, make([]byte, ids.SecretBytes))
-	})
+	s.commitOverlay(t)
+	_, err := s.file.Space().File().WriteAt(bytes.ReplaceAll(s.Crash(t), s.names.Secret[:], make([]byte, ids.SecretBytes)), 0)
+	must(t, err)
 	s.mustAdd(t, []byte("new"), "ann")
 	s.wantOverlay(t)
 	if _, damaged := mustCheck(t, s); len(damaged) != 1 {

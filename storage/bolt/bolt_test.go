@@ -122,7 +122,7 @@ func TestBoltWithoutALog(t *testing.T) {
 // Records and commits take turns, so most calls find a part of the store in the overlay and a part in the file.
 func TestBoltWithALogOfTwoRecords(t *testing.T) {
 	open := func(t testing.TB, o storage.Options) storagetest.Engine {
-		s, err := bolt.OpenMemoryWithLog(bolt.OptionsWithShortLog(bolt.Options{Options: o}))
+		s, err := bolt.OpenMemory(bolt.OptionsWithShortLog(bolt.Options{Options: o}))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,7 +1,6 @@
 package bolt
 
 import (
-	"encoding/binary"
 	"fmt"
 	"time"
 
@@ -11,17 +10,8 @@ import (
 	"github.com/holdmail/holdmail/storage/internal/challenge"
 )
 
-// saveChallenges writes the last commit of an orderly stop. It contains the commit's own
-// number, which marks the file as closed in order until something else is committed.
-func (s *Store) saveChallenges(tx *layered.Tx, live []challenge.Saved) error {
-	head := tx.Bucket(format.HeadBucket)
-	s.age.Now()
-	if err := head.Put(format.ClockKey, s.age.Save()); err != nil {
-		return err
-	}
-	if err := head.Put(format.ClosedKey, binary.BigEndian.AppendUint64(nil, uint64(tx.ID()))); err != nil {
-		return err
-	}
+// saveChallenges writes the live challenges for the next start.
+func saveChallenges(tx *layered.Tx, live []challenge.Saved) error {
 	if len(live) == 0 {
 		return nil
 	}
@@ -41,7 +31,7 @@ func (s *Store) saveChallenges(tx *layered.Tx, live []challenge.Saved) error {
 // restoreChallenges makes the saved challenges live and erases them in the same commit, so
 // that they cannot be restored again after a crash. If it is not known how much time has
 // passed since they were saved, they may have expired, and are only erased.
-func (s *Store) restoreChallenges(tx *layered.Tx, known bool) error {
+func (s *Store) restoreChallenges(tx *layered.Tx) error {
 	b := tx.Bucket(format.ChallengeBucket)
 	downtime, err := s.downtime(tx)
 	if err != nil {
@@ -61,7 +51,7 @@ func (s *Store) restoreChallenges(tx *layered.Tx, known bool) error {
 	if err != nil {
 		return err
 	}
-	if known {
+	if s.file.IsAgeKnown {
 		tx.OnDurable(func() { s.challenges.Restore(saved) })
 	}
 	return tx.Top().DeleteBucket(format.ChallengeBucket)
@@ -81,5 +71,5 @@ func (s *Store) downtime(tx *layered.Tx) (time.Duration, error) {
 	if len(saved) < 8 {
 		return 0, fmt.Errorf("challenges without a clock record: %w", storage.ErrDamaged)
 	}
-	return s.age.Age() - format.Millis(saved), nil
+	return s.file.Age.Age() - format.Millis(saved), nil
 }

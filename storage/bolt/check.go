@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/file"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
@@ -34,12 +35,12 @@ type Checked struct {
 // of bytes of mail that it has read.
 func (s *Store) CheckAll(ctx context.Context, progress func(read int64)) (Checked, error) {
 	c := &checker{store: s, ctx: ctx, progress: progress, records: map[string]int64{}}
-	s.damages.beginCheck()
-	s.checkRedo(ctx)
+	s.file.Damages.BeginCheck()
+	_ = s.file.CheckRedo(ctx) // a store that cannot write is checked with its overlay
 	if err := c.all(); err != nil {
 		return Checked{Held: c.read}, fmt.Errorf("checking the store: %w", err)
 	}
-	return Checked{c.read, format.Tallies(c.records), s.damages.endCheck()}, nil
+	return Checked{c.read, format.Tallies(c.records), s.file.Damages.EndCheck()}, nil
 }
 
 // Verify is like CheckAll, for a store that nobody else uses. It also compares all records at one moment, as Recount
@@ -52,6 +53,19 @@ func (s *Store) Verify(ctx context.Context, progress func(read int64)) (Checked,
 	if _, err = s.Recount(ctx); errors.Is(err, storage.ErrDamaged) {
 		found.Damaged, err = []string{err.Error()}, nil
 	}
+	return found, err
+}
+
+// CheckFile is like Verify, for a store that no process has open. It changes nothing, and needs no space on the disk. It
+// returns the error of Open for a file that Open would refuse.
+func CheckFile(ctx context.Context, path string, o Options) (found Checked, err error) {
+	s := newStore(o)
+	err = file.Read(ctx, path, s.opts.ofFile(), func(f *file.File) error {
+		if _, err = s.load(f); err == nil {
+			found, err = s.Verify(ctx, func(int64) {})
+		}
+		return err
+	})
 	return found, err
 }
 
@@ -97,7 +111,7 @@ func (c *checker) checkOf(k format.Kind) func(format.Kind) error {
 
 // head records a damaged head as a finding, and returns only other errors.
 func (c *checker) head(k format.Kind) error {
-	err := c.store.view(format.CheckUsable)
+	err := c.store.file.View(format.CheckUsable)
 	if errors.Is(err, storage.ErrDamaged) {
 		c.store.damaged("the "+k.Name, err)
 		return nil
@@ -114,7 +128,7 @@ func (c *checker) each(log func(*layered.Tx) recordLog, check func(l *recordLog,
 		var after func() error
 		last := key
 		key = nil // it stays nil if a page that leads to all records is damaged
-		err := c.store.view(func(tx *layered.Tx) error {
+		err := c.store.file.View(func(tx *layered.Tx) error {
 			l := log(tx)
 			next, r, ok, err := l.next(l.all(), last)
 			key = bytes.Clone(next)
@@ -197,10 +211,10 @@ func (c *checker) index(mailboxes format.Kind) error {
 			return context.Cause(c.ctx)
 		}
 		var next []byte
-		err := c.store.view(func(tx *layered.Tx) (err error) {
+		err := c.store.file.View(func(tx *layered.Tx) (err error) {
 			l := c.store.mailLog(tx, 0)
 			if next, err = l.checkMailbox(from); errors.Is(err, guard.ErrPage) {
-				next = c.store.keyBehind(l.owners, from)
+				next = c.store.file.KeyBehind(l.owners, from)
 			}
 			return err
 		})
@@ -216,7 +230,7 @@ func (c *checker) index(mailboxes format.Kind) error {
 	if !whole {
 		return nil
 	}
-	return c.store.view(func(tx *layered.Tx) error {
+	return c.store.file.View(func(tx *layered.Tx) error {
 		l := c.store.mailLog(tx, 0)
 		err := l.loadState(tx)
 		k := l.owners.Cursor()
@@ -284,7 +298,7 @@ func (c *checker) others() error {
 			return l.checkHookTotals()
 		},
 	} {
-		err := c.store.view(check)
+		err := c.store.file.View(check)
 		if errors.Is(err, storage.ErrDamaged) {
 			c.store.damaged(name, err)
 		} else if err != nil {
@@ -328,7 +342,7 @@ func (c *checker) entries(k format.Kind) error {
 			return context.Cause(c.ctx)
 		}
 		var next []byte
-		err := c.store.view(func(tx *layered.Tx) error {
+		err := c.store.file.View(func(tx *layered.Tx) error {
 			if t, ok := k.Open(tx); ok {
 				next = c.someEntries(k, t, from)
 			}
@@ -363,7 +377,7 @@ func (c *checker) someEntries(k format.Kind, t tree, from []byte) (next []byte) 
 	})
 	if err != nil {
 		c.store.damaged(k.EntryName(from), err)
-		return c.store.keyBehind(t, from)
+		return c.store.file.KeyBehind(t, from)
 	}
 	return next
 }

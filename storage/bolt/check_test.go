@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 func mustCheck(t testing.TB, s *Store) (read storage.Totals, damaged []string) {
@@ -38,26 +38,26 @@ func TestCheckFindsEachDamage(t *testing.T) {
 	large := bytes.Repeat([]byte("large "), 20_000)
 	for _, tt := range []struct {
 		name   string
-		damage func(tx *bbolt.Tx) error
+		damage func(tx *layered.Tx) error
 		want   string
 	}{
-		{"a record", func(tx *bbolt.Tx) error {
+		{"a record", func(tx *layered.Tx) error {
 			return tx.Bucket(format.LogBucket).Put(format.SequenceKey(1), make([]byte, 30))
 		}, "record "},
-		{"a body", func(tx *bbolt.Tx) error {
+		{"a body", func(tx *layered.Tx) error {
 			return tx.Bucket(format.LogBucket).Bucket(format.BodyKey(format.SequenceKey(2))).Put(format.PieceKey(1), make([]byte, format.PieceBytes))
 		}, "message "},
-		{"a missing body", func(tx *bbolt.Tx) error {
+		{"a missing body", func(tx *layered.Tx) error {
 			return tx.Bucket(format.LogBucket).DeleteBucket(format.BodyKey(format.SequenceKey(2)))
 		}, "without its body"},
-		{"a missing record", func(tx *bbolt.Tx) error { return tx.Bucket(format.LogBucket).Delete(format.SequenceKey(1)) }, "is missing"},
-		{"a missing entry", func(tx *bbolt.Tx) error {
+		{"a missing record", func(tx *layered.Tx) error { return tx.Bucket(format.LogBucket).Delete(format.SequenceKey(1)) }, "is missing"},
+		{"a missing entry", func(tx *layered.Tx) error {
 			return tx.Bucket(format.MailIndexBucket).Delete(format.EntryKey(format.OwnerOf("ann"), format.SequenceKey(1)))
 		}, "copies"},
-		{"the totals of a mailbox", func(tx *bbolt.Tx) error {
+		{"the totals of a mailbox", func(tx *layered.Tx) error {
 			return tx.Bucket(format.MailIndexBucket).Put(format.MailLayout.OwnerTotalsKey(format.OwnerOf("ann")), format.EncodeTotals(storage.Totals{Messages: 9}))
 		}, "its totals say"},
-		{"the totals", func(tx *bbolt.Tx) error {
+		{"the totals", func(tx *layered.Tx) error {
 			return tx.Bucket(format.HeadBucket).Put(format.TotalsKey, format.EncodeTotals(storage.Totals{Messages: 9}))
 		}, "the totals of the mail"},
 	} {
@@ -109,5 +109,22 @@ func TestCheckWorksWhileMailArrivesAndIsRemoved(t *testing.T) {
 	<-done
 	if _, err := s.CheckAll(ctx, func(int64) {}); !errors.Is(err, context.Canceled) {
 		t.Errorf("Check = %v, want %v", err, context.Canceled)
+	}
+}
+
+func TestCheckFileCountsEachVersionAsAnOpenStoreDoesAndChangesNothing(t *testing.T) {
+	fixtures, err := filepath.Glob("testdata/version*.gz")
+	must(t, err)
+	for _, name := range fixtures {
+		path := unpack(t, filepath.Base(name), t.TempDir())
+		before := bytesOf(t, path)
+		got, err := CheckFile(t.Context(), path, everyKindOptions())
+		if must(t, err); !bytes.Equal(bytesOf(t, path), before) {
+			t.Errorf("%s has changed", name)
+		}
+		want, err := mustOpen(t, path, everyKindOptions()).verifyWhole(t.Context())
+		if must(t, err); !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %+v, want %+v", name, got, want)
+		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/bolt/internal/file"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/internal/age"
@@ -24,13 +25,13 @@ import (
 func IsEmpty(path string) (bool, error) {
 	empty, err := isEmpty(path)
 	if err != nil {
-		return false, fmt.Errorf("reading the store %s: %w", path, judge(context.Background(), path, boltfile.Store, err))
+		return false, fmt.Errorf("reading the store %s: %w", path, file.Judge(context.Background(), path, boltfile.Store, err))
 	}
 	return empty, nil
 }
 
 func isEmpty(path string) (empty bool, err error) {
-	err = viewClosed(path, lockTimeout, func(tx *layered.Tx) error {
+	err = file.ViewClosed(path, file.LockTimeout, func(tx *layered.Tx) error {
 		version, err := format.CheckSchema(tx)
 		if err != nil {
 			return err
@@ -43,7 +44,7 @@ func isEmpty(path string) (empty bool, err error) {
 		return true, nil
 	}
 	if err == nil && empty { // callers replace an empty store, so the head alone must not decide that
-		err = inspect(context.Background(), path, slog.New(slog.DiscardHandler))
+		err = file.Verify(context.Background(), path, slog.New(slog.DiscardHandler))
 	}
 	return empty, err
 }
@@ -89,7 +90,7 @@ const maxWaitingKeys = 100_000
 // ReadWaiting lists up to limit envelopes and limit deliveries of the store at path, and looks for a row. It changes
 // nothing, and does not wait for a relay that has the store open. The error is fs.ErrNotExist if there is no store.
 func ReadWaiting(path string, clock storage.Clock, limit int, row string) (w storage.Waiting, err error) {
-	err = viewClosed(path, time.Nanosecond, func(tx *layered.Tx) error {
+	err = file.ViewClosed(path, time.Nanosecond, func(tx *layered.Tx) error {
 		version, err := format.CheckSchema(tx)
 		if err != nil {
 			return err
@@ -109,7 +110,7 @@ func ReadWaiting(path string, clock storage.Clock, limit int, row string) (w sto
 	if errors.Is(err, ErrInUse) {
 		return storage.Waiting{InUse: true}, nil
 	}
-	return w, judge(context.Background(), path, boltfile.Store, err)
+	return w, file.Judge(context.Background(), path, boltfile.Store, err)
 }
 
 // addWaiting adds the unexpired records of a log to w, newest first. It leaves out damaged ones.
@@ -177,7 +178,7 @@ type position struct {
 }
 
 func positionOf(path string) (p position, err error) {
-	err = viewClosed(path, lockTimeout, func(tx *layered.Tx) error {
+	err = file.ViewClosed(path, file.LockTimeout, func(tx *layered.Tx) error {
 		head, log := tx.Top().Bucket(format.HeadBucket), tx.Top().Bucket(format.LogBucket)
 		if !head.Exists() || !log.Exists() {
 			return format.ErrNoBucket
@@ -186,5 +187,5 @@ func positionOf(path string) (p position, err error) {
 		p = position{bytes.Clone(head.Get(format.SecretKey)), bytes.Clone(clock[:min(len(clock), 8)]), log.Sequence()}
 		return nil
 	})
-	return p, judge(context.Background(), path, boltfile.Copy, err)
+	return p, file.Judge(context.Background(), path, boltfile.Copy, err)
 }

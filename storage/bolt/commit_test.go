@@ -13,12 +13,12 @@ import (
 	"github.com/holdmail/holdmail/storage"
 )
 
-// pagesWritten returns how many pages the commits of fn write, including their meta pages.
-func (s *Store) pagesWritten(fn func()) int64 {
-	before, commits := s.db.Stats().TxStats, s.writer.commits.Load()
+// pagesWritten returns how many pages the commit of fn writes, including its meta page.
+func (s *Store) pagesWritten(t *testing.T, fn func()) int64 {
+	s.awaitWriter(t)
+	before := wchar(t)
 	fn()
-	after := s.db.Stats().TxStats
-	return after.GetPageCount() - before.GetPageCount() + s.writer.commits.Load() - commits
+	return (wchar(t) - before) / pageBytes
 }
 
 // docs/dev/storage.md lists these pages.
@@ -44,8 +44,8 @@ func TestPagesOfALoneDepositAndARemoval(t *testing.T) {
 				s.mustAdd(t, body, fmt.Sprint("mailbox ", i))
 			}
 			var ids []string
-			deposit := s.pagesWritten(func() { ids = s.mustAdd(t, body, "ann") })
-			removal := s.pagesWritten(func() { s.mustRemove(t, "ann", ids) })
+			deposit := s.pagesWritten(t, func() { ids = s.mustAdd(t, body, "ann") })
+			removal := s.pagesWritten(t, func() { s.mustRemove(t, "ann", ids) })
 			if deposit != tt.deposit || removal != tt.removal {
 				t.Errorf("a deposit writes %d pages and its removal %d; want %d and %d", deposit, removal, tt.deposit, tt.removal)
 			}
@@ -59,7 +59,7 @@ func TestTheSizeLimitRefusesInItsOwnName(t *testing.T) {
 	o := smallOptions()
 	o.Log = slog.New(slog.NewTextHandler(&log, nil))
 	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
-	s.writer.space.MapLimit = limit
+	s.file.Space().MapLimit = limit
 	for _, size := range []int{1 << 20, 16 << 10} {
 		var err error
 		for err == nil {
@@ -69,16 +69,16 @@ func TestTheSizeLimitRefusesInItsOwnName(t *testing.T) {
 			t.Errorf("Add = %v, want %v", err, ErrAddressSpace)
 		}
 	}
-	if size := s.writer.space.Size(); size > limit || strings.Count(log.String(), "32-bit") != 1 {
+	if size := s.file.Space().Size(); size > limit || strings.Count(log.String(), "32-bit") != 1 {
 		t.Errorf("the file has %d bytes, and the log %q; want at most %d, and the limit once", size, log.String(), limit)
 	}
-	if err := s.writer.space.Ready(1 << 20); !errors.Is(err, ErrAddressSpace) {
+	if err := s.file.Space().Ready(1 << 20); !errors.Is(err, ErrAddressSpace) {
 		t.Errorf("Ready = %v, want %v", err, ErrAddressSpace)
 	}
 	s.mustRemove(t, "ann", listIDs(t, s, "ann"))
 	s.mustAdd(t, []byte("new"), "ann")
 
-	s.writer.space.MapLimit = limit / 2 // a file that is above the limit already
+	s.file.Space().MapLimit = limit / 2 // a file that is above the limit already
 	s.mustAdd(t, make([]byte, limit), "ann")
 }
 

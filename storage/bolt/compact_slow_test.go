@@ -18,62 +18,11 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/file"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 	"github.com/holdmail/holdmail/storage/storagetest"
 )
-
-func TestCompactRefusesAFileThatCannotBeReplaced(t *testing.T) {
-	for _, tt := range []struct {
-		name string
-		make func(t *testing.T, path string)
-		want error
-	}{
-		{"a hard link", func(t *testing.T, path string) {
-			if err := os.Link(path, path+"-link"); err != nil {
-				t.Fatal(err)
-			}
-		}, errLinked},
-		{"a bind mount", func(t *testing.T, path string) {
-			other := filepath.Join(t.TempDir(), "other.db")
-			if err := errors.Join(create(other), unix.Mount(other, path, "", unix.MS_BIND, "")); err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { unix.Unmount(path, unix.MNT_DETACH) })
-		}, errMounted},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			path := filepath.Join(t.TempDir(), "holdmail.db")
-			if err := create(path); err != nil {
-				t.Fatal(err)
-			}
-			tt.make(t, path)
-			s := mustOpen(t, path, smallOptions())
-			if _, err := s.Compact(t.Context()); !errors.Is(err, tt.want) {
-				t.Errorf("Compact = %v, want %v", err, tt.want)
-			}
-			s.mustAdd(t, []byte("mail"), "ann")
-		})
-	}
-}
-
-func TestCompactKeepsASymbolicLinkAndThePermissions(t *testing.T) {
-	real, path := filepath.Join(t.TempDir(), "mail.db"), filepath.Join(t.TempDir(), "holdmail.db")
-	if err := errors.Join(create(real), os.Chmod(real, 0o640), os.Chown(real, 1234, 5678), os.Symlink(real, path)); err != nil {
-		t.Fatal(err)
-	}
-	s := mustOpen(t, path, smallOptions())
-	s.mustAdd(t, []byte("mail"), "ann")
-	mustCompact(t, s)
-	if to, err := os.Readlink(path); to != real || err != nil {
-		t.Errorf("the link leads to %q, %v", to, err)
-	}
-	var st unix.Stat_t
-	if err := unix.Stat(real, &st); err != nil || st.Mode&0o777 != 0o640 || st.Uid != 1234 || st.Gid != 5678 {
-		t.Errorf("the new file has the mode %o and the owner %d:%d, %v", st.Mode, st.Uid, st.Gid, err)
-	}
-	wantMail(t, s, "ann", []byte("mail"))
-}
 
 func TestCompactLeavesTheDiskToMail(t *testing.T) {
 	disk := mountDisk(t, 64<<20)
@@ -90,7 +39,7 @@ func TestCompactLeavesTheDiskToMail(t *testing.T) {
 func TestCompactNeedsNoRoomForMailThatWasJustRemoved(t *testing.T) {
 	o := smallOptions()
 	o.Caps.TotalBytes, o.Caps.RecipientBytes = 1<<30, 1<<30
-	o.redoBytes = -1 // so that the removal is the last commit
+	o.tuning.RedoBytes = -1 // so that the removal is the last commit
 	s := mustOpen(t, filepath.Join(mountDisk(t, 160<<20), "holdmail.db"), o)
 	var ids []string
 	for i := range 36 {
@@ -154,12 +103,12 @@ func openCompacting(t testing.TB, disk string, o storage.Options) storagetest.En
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := Open(filepath.Join(folder, "holdmail.db"), Options{Options: o, compacted: func(from, to *bbolt.DB) {
+	s, err := Open(filepath.Join(folder, "holdmail.db"), Options{Options: o, tuning: file.Tuning{Compacted: func(from, to *bbolt.DB) {
 		want := slices.DeleteFunc(contentOf(t, from), func(line string) bool { return strings.Contains(line, `"closed"`) || strings.HasPrefix(line, "copied") })
 		if got := contentOf(t, to); !slices.Equal(got, want) {
 			t.Errorf("the new file has\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 		}
-	}})
+	}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -171,7 +120,7 @@ func openCompacting(t testing.TB, disk string, o storage.Options) storagetest.En
 			switch {
 			case errors.Is(err, storage.ErrClosed):
 				return
-			case err != nil && !errors.Is(err, errBusy) && !errors.Is(err, format.ErrCopying):
+			case err != nil && !errors.Is(err, file.ErrBusy) && !errors.Is(err, format.ErrCopying):
 				t.Error(err)
 				return
 			}

@@ -2,14 +2,12 @@ package bolt
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
-	"time"
 
 	"go.etcd.io/bbolt"
 
@@ -119,7 +117,7 @@ func copyFolder(t testing.TB, path string) (copied string) {
 func TestACrashWhileTheFileIsReplacedLeavesTheStore(t *testing.T) {
 	path, o := filepath.Join(t.TempDir(), "holdmail.db"), smallOptions()
 	var before string
-	o.compacted = func(_, _ *bbolt.DB) { before = copyFolder(t, path) }
+	o.tuning.Compacted = func(_, _ *bbolt.DB) { before = copyFolder(t, path) }
 	s := mustOpen(t, path, o)
 	s.mustAdd(t, []byte("mail"), "ann")
 	s.beginOverlay(t)
@@ -139,76 +137,5 @@ func TestACrashWhileTheFileIsReplacedLeavesTheStore(t *testing.T) {
 			t.Error(err)
 		}
 		wantOnly(t, tt.path)
-	}
-}
-
-// Another process must find the store in use at every moment.
-func TestTheFileIsLockedWhileItIsReplaced(t *testing.T) {
-	path, o := filepath.Join(t.TempDir(), "holdmail.db"), smallOptions()
-	s := mustOpen(t, path, o)
-	stop := make(chan struct{})
-	var g sync.WaitGroup
-	g.Go(func() {
-		for {
-			select {
-			case <-stop:
-				return
-			default:
-			}
-			if _, err := openClosed(path); !errors.Is(err, ErrInUse) {
-				t.Errorf("openClosed = %v, want %v", err, ErrInUse)
-				return
-			}
-		}
-	})
-	for range 10 {
-		mustCompact(t, s)
-	}
-	close(stop)
-	g.Wait()
-}
-
-func TestTheStoreIsCompactedWhenItWasMostlyFreeForADay(t *testing.T) {
-	path, o := filepath.Join(t.TempDir(), "holdmail.db"), smallOptions()
-	o.Caps.TotalBytes, o.Caps.RecipientBytes = 1<<30, 1<<30
-	s := mustOpen(t, path, o)
-	ctx, stop := context.WithCancel(t.Context())
-	ticks := make(chan time.Time)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		s.keepCompact(ctx, ticks)
-	}()
-	burst := func() {
-		var ids []string
-		for range 70 {
-			ids = append(ids, s.mustAdd(t, make([]byte, 1<<20), "ann")...)
-		}
-		s.mustRemove(t, "ann", ids)
-	}
-	ticks <- time.Time{} // it has looked at the new store
-	burst()
-	large := fileBytes(t, path)
-	for range freeChecks {
-		if fileBytes(t, path) != large {
-			t.Fatal("the file was compacted too early")
-		}
-		ticks <- time.Time{}
-	}
-	ticks <- time.Time{}
-	if after := fileBytes(t, path); after > 10<<20 {
-		t.Errorf("the file has %d bytes", after)
-	}
-	stop()
-	<-done
-
-	burst()
-	ctx, stop = context.WithCancel(t.Context())
-	defer stop()
-	start := make(chan time.Time)
-	go s.keepCompact(ctx, start)
-	start <- time.Time{} // after the start
-	if after := fileBytes(t, path); after > 10<<20 {
-		t.Errorf("the file has %d bytes after a start", after)
 	}
 }

@@ -14,11 +14,10 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
-	berrors "go.etcd.io/bbolt/errors"
 
 	"github.com/holdmail/holdmail/storage"
-	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/clock"
 )
 
@@ -33,7 +32,7 @@ func testDamagedRecordAffectsNoOther(t *testing.T, o Options) {
 	for _, text := range []string{"damaged", "first", "second"} {
 		s.mustAdd(t, []byte(text), "ann")
 	}
-	s.changePages(t, func(tx *bbolt.Tx) error {
+	s.changePages(t, func(tx *layered.Tx) error {
 		return tx.Bucket(format.LogBucket).Put(format.SequenceKey(1), make([]byte, 30))
 	})
 	var got []string
@@ -76,7 +75,7 @@ func testDamagedRecordWithItsOwnTTLAffectsNoOther(t *testing.T, o Options) {
 			t.Fatal(err)
 		}
 	}
-	s.changePages(t, func(tx *bbolt.Tx) error {
+	s.changePages(t, func(tx *layered.Tx) error {
 		log := tx.Bucket(format.LogBucket)
 		return errors.Join(log.Put(format.SequenceKey(1), make([]byte, 30)), log.Delete(format.SequenceKey(2)))
 	})
@@ -93,7 +92,7 @@ func TestZerosInOldMailAreNotDelivered(t *testing.T) {
 	o := smallOptions()
 	o.Clock = clock.NewFake(createdAt())
 	s := mustOpen(t, path, o)
-	s.changePages(t, func(tx *bbolt.Tx) error { // the large message
+	s.changePages(t, func(tx *layered.Tx) error { // the large message
 		return tx.Bucket(format.LogBucket).Bucket(format.BodyKey(format.SequenceKey(2))).Put(format.PieceKey(0), make([]byte, 30_000))
 	})
 	for m, err := range s.Mailbox().List(t.Context(), "bob", "") {
@@ -111,7 +110,7 @@ func TestZerosInOldMailAreNotDelivered(t *testing.T) {
 func zeroPages(t *testing.T, s *Store, texts ...[]byte) (pages int) {
 	t.Helper()
 	s.commitOverlay(t)
-	raw, err := os.ReadFile(s.path)
+	raw, err := os.ReadFile(s.file.Path())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,7 +119,7 @@ func zeroPages(t *testing.T, s *Store, texts ...[]byte) (pages int) {
 			continue
 		}
 		pages++
-		if _, err := s.writer.space.File().WriteAt(make([]byte, pageBytes), int64(at)); err != nil {
+		if _, err := s.file.Space().File().WriteAt(make([]byte, pageBytes), int64(at)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -227,27 +226,6 @@ func testAMessageWithADamagedBodyCanBeRemoved(t *testing.T, o Options) {
 	}
 }
 
-// A commit that finds too little space makes bbolt scan the whole file, which ends the process if a page is damaged.
-func TestALackOfSpaceInADamagedFile(t *testing.T) { bothWays(t, testALackOfSpaceInADamagedFile) }
-
-func testALackOfSpaceInADamagedFile(t *testing.T, o Options) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
-	for i := range 200 {
-		s.mustAdd(t, fmt.Appendf(nil, "letter %04d %s", i, strings.Repeat("x", 100)), "ann")
-	}
-	if zeroPages(t, s, []byte("letter 0050 ")) == 0 {
-		t.Fatal("no page was damaged")
-	}
-	s.db.MaxSize = int(s.writer.space.Size())
-	err := boltfile.Update(s.db, func(tx *bbolt.Tx) error {
-		return tx.Bucket(format.LogBucket).Put(format.SequenceKey(1000), make([]byte, 2*s.db.MaxSize))
-	})
-	if !errors.Is(err, berrors.ErrMaxSizeReached) {
-		t.Errorf("a commit that is larger than the file: %v; want %v", err, berrors.ErrMaxSizeReached)
-	}
-	s.mustAdd(t, []byte("new"), "bob")
-}
-
 // headField is a bit in the head of a record. The places are those in mail without a note.
 type headField struct {
 	name     string
@@ -348,8 +326,8 @@ func TestADeliveryWithADamagedHeadDoesNotExpire(t *testing.T) {
 			if held, err := s.Hooks().Totals(t.Context()); held.Deliveries != 1 || err != nil {
 				t.Errorf("the store has %+v, %v; want the damaged delivery", held, err)
 			}
-			if sealed, err := s.Hooks().Sealed(t.Context(), id); string(sealed) != "first" || s.damages.count() != 1 {
-				t.Errorf("Sealed = %q, %v, with %d damages; want the delivery, and 1", sealed, err, s.damages.count())
+			if sealed, err := s.Hooks().Sealed(t.Context(), id); string(sealed) != "first" || s.file.Damages.Count() != 1 {
+				t.Errorf("Sealed = %q, %v, with %d damages; want the delivery, and 1", sealed, err, s.file.Damages.Count())
 			}
 			for d, err := range s.Hooks().List(t.Context(), "") {
 				if d.Left <= 0 || err != nil {

@@ -83,7 +83,7 @@ func fillWithMail(t *testing.T, s *Store, size int) (ids []string) {
 // the free space without all of it.
 func wantRoomAgain(t *testing.T, s *Store, before int64, removed int, fill func() []string) {
 	t.Helper()
-	if free := s.writer.space.FreeBytes(); free < before*9/10 {
+	if free := s.file.Space().FreeBytes(); free < before*9/10 {
 		t.Errorf("%d bytes are free after the removals, and %d were before the deposits", free, before)
 	}
 	want := removed * 8 / 10
@@ -108,7 +108,7 @@ func testRemoveWorksWhenTheDiskIsFull(t *testing.T, o Options) {
 			kept := s.mustAdd(t, []byte("first"), "bob")
 			s.mustRemove(t, "ann", s.mustAdd(t, make([]byte, 2<<20), "ann")) // makes the file grow
 			remove := fillDisk(t, disk)
-			free := s.writer.space.FreeBytes()
+			free := s.file.Space().FreeBytes()
 			ids := fillWithMail(t, s, size)
 			if len(ids) < 2 {
 				t.Fatalf("the file has space for %d bodies of %d bytes, want at least 2", len(ids), size)
@@ -249,13 +249,13 @@ func TestDepositNeedsFewCommitsWhenTheDiskIsFull(t *testing.T) {
 	s.hold(t, 8000, 300, 50)
 	c.Advance(time.Hour)
 	fillDisk(t, disk)
-	before := s.writer.commits.Load()
+	before := s.logState(t).commit
 	many := make([]string, 1000)
 	for i := range many {
 		many[i] = fmt.Sprint("recipient ", i)
 	}
 	_, err := s.Mailbox().Add(t.Context(), storage.Envelope{Recipients: many, Body: make([]byte, 4<<20)})
-	if commits := s.writer.commits.Load() - before; commits > maxExpiryCommits+2 {
+	if commits := s.logState(t).commit - before; commits > 18 {
 		t.Errorf("one deposit took %d commits (%v)", commits, err)
 	}
 	for range 20 { // each retry removes more expired mail, so one succeeds
@@ -360,7 +360,7 @@ func testRemoveDeliveriesWorksWhenTheDiskIsFull(t *testing.T, o Options) {
 			kept := s.mustDeliver(t, []byte("first"), "other")
 			s.mustRemove(t, "ann", s.mustAdd(t, make([]byte, 2<<20), "ann")) // makes the file grow
 			remove := fillDisk(t, disk)
-			free := s.writer.space.FreeBytes()
+			free := s.file.Space().FreeBytes()
 			ids := fillWithDeliveries(t, s, size)
 			if len(ids) < 2 {
 				t.Fatalf("the file has space for %d deliveries of %d bytes, want at least 2", len(ids), size)
@@ -540,16 +540,5 @@ func TestANewJournalChangesOnAFullBtrfs(t *testing.T) {
 	}
 	if err := errors.Join(db.Close(), disktest.OverwriteWhenFull(t, path)); err != nil {
 		t.Error(err)
-	}
-}
-
-// The step that takes the file beyond the array also fills the disk.
-func TestFreeListChangesOnAFullDisk(t *testing.T) {
-	s := mustOpen(t, filepath.Join(mountDisk(t, maxArrayBytes+512<<10), "holdmail.db"), smallOptions())
-	ids := fillWithMail(t, s, 100_000)
-	wantFreeList(t, s, bbolt.FreelistMapType)
-	s.mustRemove(t, "ann", ids)
-	if again := fillWithMail(t, s, 100_000); len(again) < len(ids)*8/10 {
-		t.Errorf("%d deposits fit where %d messages were removed", len(again), len(ids))
 	}
 }

@@ -126,7 +126,7 @@ func (l *recordLog) firstExpired() (key []byte, r format.Record, ok bool, err er
 // expire removes expired records until it has removed enough copies or all. It returns how
 // many copies it removed.
 func (l *recordLog) expire(enough int) (removed int, err error) {
-	if l.store.keepExpired || l.noneExpired {
+	if l.keepsExpired || l.noneExpired {
 		return 0, nil
 	}
 	for removed < enough {
@@ -176,7 +176,7 @@ func (l *recordLog) makeSpace(a addition, shares []format.Share, size int64) err
 
 // unlessExpiredLeft returns the result of a check, or errExpiredLeft if the removal of expired records may change it.
 func (l *recordLog) unlessExpiredLeft(full error) error {
-	if !errors.Is(full, storage.ErrFull) || l.store.keepExpired {
+	if !errors.Is(full, storage.ErrFull) || l.keepsExpired {
 		return full
 	}
 	if _, _, left, err := l.firstExpired(); left || err != nil {
@@ -217,11 +217,11 @@ const expirePerCommit = 256
 // are removed, which takes commits of their own if there are many.
 func (s *Store) add(ctx context.Context, t *task) error {
 	for {
-		err := s.writer.do(ctx, t)
+		err := s.do(ctx, t)
 		if !errors.Is(err, errExpiredLeft) {
 			return err
 		}
-		err = s.writer.do(ctx, &task{
+		err = s.do(ctx, &task{
 			pages: 2 * expirePerCommit,
 			work:  func(t *txn) error { return t.expireOnce() },
 		})
@@ -302,8 +302,8 @@ func (t *txn) putExpiredCopies(all []storage.ExpiredCopy) error {
 // removeExpired removes the expired records of one log, which open returns for a reader, and in for the writer.
 func (s *Store) removeExpired(ctx context.Context, open func(*layered.Tx, time.Duration) recordLog, in func(*txn) *recordLog) error {
 	var found bool
-	err := s.view(func(tx *layered.Tx) (err error) {
-		l := open(tx, s.age.Age())
+	err := s.file.View(func(tx *layered.Tx) (err error) {
+		l := open(tx, s.file.Age.Age())
 		if err = l.loadState(tx); err == nil {
 			_, _, found, err = l.firstExpired()
 		}
@@ -313,7 +313,7 @@ func (s *Store) removeExpired(ctx context.Context, open func(*layered.Tx, time.D
 		return err
 	}
 	for removed := maxAcknowledged; removed >= maxAcknowledged; {
-		err := s.writer.do(ctx, &task{work: func(t *txn) (err error) {
+		err := s.do(ctx, &task{work: func(t *txn) (err error) {
 			removed, err = in(t).expire(maxAcknowledged)
 			return err
 		}})

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
@@ -52,18 +53,15 @@ func TestARemovalThatIsRolledBackListsNothing(t *testing.T) {
 }
 
 func testARemovalThatIsRolledBackListsNothing(t *testing.T, o Options) {
-	s, c := openListing(t, t.TempDir(), o)
-	s.mustAdd(t, []byte("old"), "ann")
-	c.Advance(time.Hour)
-	newTask := func(work func(*txn) error) *task {
-		return &task{ctx: t.Context(), outcome: make(chan error, 1), work: work}
-	}
-	expire := newTask((*txn).expireOnce)
-	s.writer.commit([]*task{expire, newTask(func(*txn) error { return errors.New("makes the other task run again") })})
-	must(t, <-expire.outcome)
-	if n := countListed(t, s); n != 1 {
-		t.Errorf("%d copies are listed; want 1", n)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s, c := openListing(t, t.TempDir(), o)
+		s.mustAdd(t, []byte("old"), "ann")
+		c.Advance(time.Hour)
+		must(t, s.together(t, (*txn).expireOnce, func(*txn) error { return errors.New("makes the other task run again") })[0])
+		if n := countListed(t, s); n != 1 {
+			t.Errorf("%d copies are listed; want 1", n)
+		}
+	})
 }
 
 func TestListedMailLeavesAStoreEmpty(t *testing.T) {
@@ -72,7 +70,7 @@ func TestListedMailLeavesAStoreEmpty(t *testing.T) {
 	c.Advance(time.Hour)
 	must(t, s.Mailbox().RemoveExpired(t.Context()))
 	must(t, s.Close())
-	if empty, err := IsEmpty(s.path); !empty {
+	if empty, err := IsEmpty(s.file.Path()); !empty {
 		t.Errorf("IsEmpty = %v, %v", empty, err)
 	}
 }
@@ -94,8 +92,8 @@ func testADamagedPageOfTheRowsDoesNotStopExpiry(t *testing.T, o Options) {
 	c.Advance(time.Hour)
 	s.mustAdd(t, []byte("new"), "ann")
 	must(t, s.Mailbox().RemoveExpired(t.Context()))
-	if f, err := s.Totals(t.Context()); err != nil || f.Messages != 1 || s.damages.count() != 1 {
-		t.Errorf("the totals are %+v, %v, with %d damages; want one message and one damage", f, err, s.damages.count())
+	if f, err := s.Totals(t.Context()); err != nil || f.Messages != 1 || s.file.Damages.Count() != 1 {
+		t.Errorf("the totals are %+v, %v, with %d damages; want one message and one damage", f, err, s.file.Damages.Count())
 	}
 }
 
@@ -103,9 +101,9 @@ func TestShortenedMailIsCheckedAndSalvaged(t *testing.T) {
 	s, _ := openListing(t, t.TempDir(), smallOptions())
 	_, err := s.Mailbox().Add(t.Context(), storage.Envelope{Recipients: []string{"ann"}, Body: []byte("mail"), Source: storage.Source{Onion: true}, Shortened: true})
 	must(t, errors.Join(err, s.Close()))
-	_, err = Salvage(t.Context(), s.path, s.path+".new", s.opts, func(line string) { t.Error("lost:", line) })
+	_, err = Salvage(t.Context(), s.file.Path(), s.file.Path()+".new", s.opts, func(line string) { t.Error("lost:", line) })
 	must(t, err)
-	s = mustOpen(t, s.path+".new", s.opts)
+	s = mustOpen(t, s.file.Path()+".new", s.opts)
 	if _, damaged := mustCheck(t, s); len(damaged) > 0 {
 		t.Errorf("Check = %q", damaged)
 	}

@@ -12,7 +12,7 @@ import (
 
 // Figures returns the totals and the number of mailboxes, and finds the oldest message and the free space.
 func (s *Store) Figures(ctx context.Context) (f storage.Figures, err error) {
-	f.WriteFailures, f.LastFailure = s.writer.failures.summary()
+	f.WriteFailures, f.LastFailure = s.file.WriteFailures()
 	if f.Totals, err = s.Totals(ctx); err != nil {
 		return f, err
 	}
@@ -23,8 +23,8 @@ func (s *Store) Figures(ctx context.Context) (f storage.Figures, err error) {
 	if f.Policies, err = s.policyFigures(); err != nil {
 		return f, err
 	}
-	f.Damaged = s.damages.count()
-	space := s.writer.space
+	f.Damaged = s.file.Damages.Count()
+	space := s.file.Space()
 	f.FileBytes = space.Size()
 	f.FreeBytes = space.FreeBytes()
 	if f.DiskFree, _, err = space.DiskFree(); err != nil {
@@ -35,7 +35,7 @@ func (s *Store) Figures(ctx context.Context) (f storage.Figures, err error) {
 
 // oldestMail returns when the first message of the log arrived. It skips damaged records.
 func (s *Store) oldestMail() (received time.Time, err error) {
-	err = s.view(func(tx *layered.Tx) error {
+	err = s.file.View(func(tx *layered.Tx) error {
 		l := s.mailLog(tx, 0)
 		for key := format.SequenceKey(0); ; {
 			var r format.Record
@@ -60,11 +60,11 @@ const smallDepositBytes = 4 << 10
 // storage.ErrFullForNewOwners if only mail for known owners could be kept, and storage.ErrPartlyDamaged
 // if all mail could be kept, but some that the store has is damaged.
 func (m *Mailbox) Ready(context.Context) error {
-	if err := m.store.writer.ready(); err != nil {
+	if err := m.store.file.Ready(); err != nil {
 		return err
 	}
-	return m.store.view(func(tx *layered.Tx) error {
-		l := m.store.mailLog(tx, m.store.age.Age())
+	return m.store.file.View(func(tx *layered.Tx) error {
+		l := m.store.mailLog(tx, m.store.file.Age.Age())
 		if err := l.loadState(tx); err != nil {
 			return err
 		}
@@ -75,7 +75,7 @@ func (m *Mailbox) Ready(context.Context) error {
 			full = storage.ErrFull
 		case !hasSpace(newOwners, m.store.opts.Shares.NewOwners):
 			full = storage.ErrFullForNewOwners
-		case m.store.damages.count() > 0:
+		case m.store.file.Damages.Count() > 0:
 			return storage.ErrPartlyDamaged
 		default:
 			return nil
@@ -94,7 +94,7 @@ func hasSpace(t, max storage.Totals) bool {
 
 // Usage returns how much mail the store holds, and how much of it counts towards each share.
 func (m *Mailbox) Usage(context.Context) (u storage.Usage, err error) {
-	err = m.store.view(func(tx *layered.Tx) error {
+	err = m.store.file.View(func(tx *layered.Tx) error {
 		l := m.store.mailLog(tx, 0)
 		if err := l.loadState(tx); err != nil {
 			return err
@@ -106,7 +106,7 @@ func (m *Mailbox) Usage(context.Context) (u storage.Usage, err error) {
 				u.LargestSource = t
 			}
 		}
-		u.KnownOwners, err = knownOwners{owners: format.TreeOf(tx, format.OwnerBucket), age: m.store.age.Age()}.count()
+		u.KnownOwners, err = knownOwners{owners: format.TreeOf(tx, format.OwnerBucket), age: m.store.file.Age.Age()}.count()
 		return err
 	})
 	return u, err
@@ -114,7 +114,7 @@ func (m *Mailbox) Usage(context.Context) (u storage.Usage, err error) {
 
 // Totals returns the stored totals of all messages.
 func (s *Store) Totals(context.Context) (t storage.Totals, err error) {
-	err = s.view(func(tx *layered.Tx) error {
+	err = s.file.View(func(tx *layered.Tx) error {
 		l := s.mailLog(tx, 0)
 		err := l.loadState(tx)
 		t = l.Totals

@@ -7,11 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/clock"
 )
 
@@ -76,7 +75,7 @@ func testTheNumberOfMailboxesIsKeptOverARestart(t *testing.T, o Options) {
 }
 
 // damageFirstEntry gives the first entry of the index a wrong length.
-func damageFirstEntry(tx *bbolt.Tx) error {
+func damageFirstEntry(tx *layered.Tx) error {
 	index := tx.Bucket(format.MailIndexBucket)
 	c := index.Cursor()
 	for k, _ := c.First(); k != nil; k, _ = c.Next() {

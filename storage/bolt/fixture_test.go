@@ -99,7 +99,7 @@ func fillFixture(t *testing.T, s *Store) {
 // crashAndClose closes a store, and returns the path of a copy from before.
 func crashAndClose(t *testing.T, s *Store) (crashed string) {
 	t.Helper()
-	crashed = s.path + "-crashed"
+	crashed = s.file.Path() + "-crashed"
 	if err := sparsetest.WriteFile(crashed, s.Crash(t)); err != nil {
 		t.Fatal(err)
 	}

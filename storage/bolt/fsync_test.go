@@ -5,7 +5,6 @@
 package bolt
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -48,12 +47,6 @@ func TestAChangeSucceedsOnlyOnceItIsSynced(t *testing.T) {
 		syncOfChange("a logged removal", smallOptions(), remove),
 	}
 	fsynctest.Check(t, append(changes, fsynctest.Case{
-		Name: "a new store",
-		Want: []string{"holdmail.db.new-*", "."},
-		Prepare: func(t *testing.T, folder string) func() error {
-			return func() error { return create(filepath.Join(folder, "holdmail.db")) }
-		},
-	}, fsynctest.Case{
 		Name: "a compaction",
 		Want: []string{"holdmail.db?*", "."},
 		Prepare: func(t *testing.T, folder string) func() error {
@@ -65,21 +58,6 @@ func TestAChangeSucceedsOnlyOnceItIsSynced(t *testing.T) {
 			s.mustAdd(t, []byte("mail"), "ann")
 			return func() error {
 				_, err := s.Compact(t.Context())
-				return err
-			}
-		},
-	}, fsynctest.Case{
-		Name: "the copy of a backup",
-		Want: []string{"holdmail.db.new-*"},
-		Prepare: func(t *testing.T, folder string) func() error {
-			_, _, backup := backedUp(t)
-			from, err := os.Open(backup)
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { from.Close() })
-			return func() error {
-				_, err := copyBeside(filepath.Join(folder, "holdmail.db"), from)
 				return err
 			}
 		},

@@ -49,10 +49,10 @@ var errNotReserved = errors.New("the id was not reserved")
 // never repeat. The time is the best known wall-clock time, in UTC, to the millisecond.
 // Reserve does not write to the disk.
 func (h *Hooks) Reserve() (id string, received time.Time, err error) {
-	if h.store.writer.isClosed() {
+	if h.store.file.IsClosed() {
 		return "", time.Time{}, fmt.Errorf("reserving an id: %w", storage.ErrClosed)
 	}
-	_, now := h.store.age.Now()
+	_, now := h.store.file.Age.Now()
 	return h.store.deliveries.Next().String(), now.UTC().Truncate(time.Millisecond), nil
 }
 
@@ -132,7 +132,7 @@ func (h *Hooks) List(ctx context.Context, after string) iter.Seq2[storage.Stored
 		}
 		key, last := id[:], h.store.deliveries.Last()
 		list(ctx, h.store, yield, func(tx *layered.Tx) (d storage.StoredDelivery, ok bool, err error) {
-			l := h.store.hookLog(tx, h.store.age.Age())
+			l := h.store.hookLog(tx, h.store.file.Age.Age())
 			in := l.all()
 			in.skip = h.ofOtherComputer(tx)
 			var r format.Record
@@ -158,8 +158,8 @@ func (h *Hooks) List(ctx context.Context, after string) iter.Seq2[storage.Stored
 // delivery was removed, has expired, or never existed, and storage.ErrDamaged if the bytes are
 // not those that were added.
 func (h *Hooks) Sealed(_ context.Context, id string) (sealed []byte, err error) {
-	err = h.store.view(func(tx *layered.Tx) error {
-		l := h.store.hookLog(tx, h.store.age.Age())
+	err = h.store.file.View(func(tx *layered.Tx) error {
+		l := h.store.hookLog(tx, h.store.file.Age.Age())
 		key, valid := ids.ParseDelivery(id)
 		r, ok, err := l.record(key[:])
 		if err != nil {
@@ -182,7 +182,7 @@ func (h *Hooks) Sealed(_ context.Context, id string) (sealed []byte, err error) 
 
 // Totals returns the stored totals of the deliveries.
 func (h *Hooks) Totals(context.Context) (t storage.HookTotals, err error) {
-	err = h.store.view(func(tx *layered.Tx) error {
+	err = h.store.file.View(func(tx *layered.Tx) error {
 		l := h.store.hookLog(tx, 0)
 		err := l.loadState(tx)
 		t = hookTotals(l.Totals)
@@ -198,7 +198,7 @@ func (h *Hooks) Totals(context.Context) (t storage.HookTotals, err error) {
 // says where if anything in the store contradicts them. It reads all deliveries in
 // one transaction, so it is for tests and repairs.
 func (h *Hooks) Recount(context.Context) (t storage.HookTotals, err error) {
-	err = h.store.view(func(tx *layered.Tx) error {
+	err = h.store.file.View(func(tx *layered.Tx) error {
 		sum, err := h.store.recountHooks(tx)
 		t = hookTotals(sum)
 		return err

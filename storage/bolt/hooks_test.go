@@ -7,18 +7,20 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 
 	"go.etcd.io/bbolt"
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/internal/ids"
 	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 )
 
 func TestStoreWithoutWebhooksHasNoPagesForThem(t *testing.T) {
 	s := mustOpen(t, newStoreFile(t, true), smallOptions())
-	err := s.db.View(func(tx *bbolt.Tx) error {
+	err := s.viewPages(t, func(tx *bbolt.Tx) error {
 		for _, name := range [][]byte{format.HookLogBucket, format.RegistrationBucket} {
 			b := tx.Bucket(name).Stats()
 			if pages := b.BranchPageN + b.LeafPageN + b.BranchOverflowN + b.LeafOverflowN; pages != 0 || b.InlineBucketN != 1 {
@@ -76,14 +78,13 @@ func TestRemovedDeliveriesFreeAllPages(t *testing.T) {
 			t.Fatal(n, err)
 		}
 	}
-	s.commitOverlay(t)
-	err := s.db.View(func(tx *bbolt.Tx) error {
+	err := s.viewPages(t, func(tx *bbolt.Tx) error {
 		if n := tx.Bucket(format.HookLogBucket).Stats().KeyN; n != 0 {
 			t.Errorf("%d keys are left", n)
 		}
 		return nil
 	})
-	if size := s.writer.space.Size(); size > 8<<20 || err != nil {
+	if size := s.file.Space().Size(); size > 8<<20 || err != nil {
 		t.Errorf("the file grew to %d bytes, %v", size, err)
 	}
 }
@@ -93,37 +94,38 @@ func TestFailedDeliveryDoesNotFailItsBatch(t *testing.T) {
 }
 
 func testFailedDeliveryDoesNotFailItsBatch(t *testing.T, o Options) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
-	s.beginOverlay(t)
-	var same ids.Delivery
-	tasks := make([]*task, 6)
-	for i := range tasks {
-		id := s.deliveries.Next()
-		if i == 1 {
-			same = id
-		}
-		if i == 3 {
-			id = same
-		}
-		tasks[i] = &task{ctx: t.Context(), outcome: make(chan error, 1), work: func(x *txn) error {
-			if i%2 == 0 {
-				_, err := x.mail.append(newAddition("ann", fmt.Append(nil, "message ", i)))
-				return err
+	synctest.Test(t, func(t *testing.T) {
+		s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
+		s.beginOverlay(t)
+		var same ids.Delivery
+		tasks := make([]func(*txn) error, 6)
+		for i := range tasks {
+			id := s.deliveries.Next()
+			if i == 1 {
+				same = id
 			}
-			return x.hooks.add(id[:], newAddition("hook", fmt.Append(nil, "delivery ", i)))
-		}}
-	}
-	s.writer.commitTogether(append([]*task(nil), tasks...), s.writer.failNoSpace)
-	for i, task := range tasks {
-		if err := <-task.outcome; errors.Is(err, errExists) != (i == 3) || (i != 3 && err != nil) {
-			t.Errorf("task %d: %v", i, err)
+			if i == 3 {
+				id = same
+			}
+			tasks[i] = func(x *txn) error {
+				if i%2 == 0 {
+					_, err := x.mail.append(newAddition("ann", fmt.Append(nil, "message ", i)))
+					return err
+				}
+				return x.hooks.add(id[:], newAddition("hook", fmt.Append(nil, "delivery ", i)))
+			}
 		}
-	}
-	mail, errMail := s.Recount(t.Context())
-	held, errHooks := s.Hooks().Recount(t.Context())
-	if mail.Messages != 3 || held.Deliveries != 2 || errMail != nil || errHooks != nil {
-		t.Errorf("the totals are %+v and %+v; %v, %v", mail, held, errMail, errHooks)
-	}
+		for i, err := range s.together(t, tasks...) {
+			if errors.Is(err, errExists) != (i == 3) || (i != 3 && err != nil) {
+				t.Errorf("task %d: %v", i, err)
+			}
+		}
+		mail, errMail := s.Recount(t.Context())
+		held, errHooks := s.Hooks().Recount(t.Context())
+		if mail.Messages != 3 || held.Deliveries != 2 || errMail != nil || errHooks != nil {
+			t.Errorf("the totals are %+v and %+v; %v, %v", mail, held, errMail, errHooks)
+		}
+	})
 }
 
 func TestLargeDelivery(t *testing.T) {
@@ -175,39 +177,39 @@ func testHooksAreReadOnlyAfterAFailedWrite(t *testing.T, o Options) {
 }
 
 func TestRecountFindsDamagedDeliveries(t *testing.T) {
-	inTree := func(fn func(*bbolt.Bucket, ids.Delivery) error) func(*bbolt.Tx, ids.Delivery) error {
-		return func(tx *bbolt.Tx, id ids.Delivery) error { return fn(tx.Bucket(format.HookLogBucket), id) }
+	inTree := func(fn func(tree, ids.Delivery) error) func(*layered.Tx, ids.Delivery) error {
+		return func(tx *layered.Tx, id ids.Delivery) error { return fn(tx.Bucket(format.HookLogBucket), id) }
 	}
 	for _, tt := range []struct {
 		name   string
-		damage func(*bbolt.Tx, ids.Delivery) error
+		damage func(*layered.Tx, ids.Delivery) error
 	}{
-		{"totals of the log are missing", func(tx *bbolt.Tx, _ ids.Delivery) error {
+		{"totals of the log are missing", func(tx *layered.Tx, _ ids.Delivery) error {
 			return tx.Bucket(format.HeadBucket).Delete(format.HookTotalsKey)
 		}},
-		{"a registered hook is invalid", func(tx *bbolt.Tx, _ ids.Delivery) error {
+		{"a registered hook is invalid", func(tx *layered.Tx, _ ids.Delivery) error {
 			return tx.Bucket(format.RegistrationBucket).Put([]byte("x"), nil)
 		}},
-		{"totals of a hook are missing", inTree(func(b *bbolt.Bucket, _ ids.Delivery) error {
+		{"totals of a hook are missing", inTree(func(b tree, _ ids.Delivery) error {
 			return b.Delete(format.HookLayout.OwnerTotalsKey(format.OwnerOf("hook")))
 		})},
-		{"totals of a hook without deliveries", inTree(func(b *bbolt.Bucket, _ ids.Delivery) error {
+		{"totals of a hook without deliveries", inTree(func(b tree, _ ids.Delivery) error {
 			return b.Put(format.HookLayout.OwnerTotalsKey(format.OwnerOf("other")), format.EncodeTotals(storage.Totals{Bytes: 1, Messages: 1}))
 		})},
-		{"a record is missing", inTree(func(b *bbolt.Bucket, id ids.Delivery) error { return b.Delete(id[:]) })},
-		{"a record is too short", inTree(func(b *bbolt.Bucket, id ids.Delivery) error { return b.Put(id[:], []byte("short")) })},
-		{"a body is missing", inTree(func(b *bbolt.Bucket, id ids.Delivery) error { return b.DeleteBucket(format.BodyKey(id[:])) })},
-		{"the first piece is missing", inTree(func(b *bbolt.Bucket, id ids.Delivery) error {
+		{"a record is missing", inTree(func(b tree, id ids.Delivery) error { return b.Delete(id[:]) })},
+		{"a record is too short", inTree(func(b tree, id ids.Delivery) error { return b.Put(id[:], []byte("short")) })},
+		{"a body is missing", inTree(func(b tree, id ids.Delivery) error { return b.DeleteBucket(format.BodyKey(id[:])) })},
+		{"the first piece is missing", inTree(func(b tree, id ids.Delivery) error {
 			return b.Bucket(format.BodyKey(id[:])).Delete(format.PieceKey(0))
 		})},
-		{"the last piece is missing", inTree(func(b *bbolt.Bucket, id ids.Delivery) error {
+		{"the last piece is missing", inTree(func(b tree, id ids.Delivery) error {
 			return b.Bucket(format.BodyKey(id[:])).Delete(format.PieceKey(3))
 		})},
-		{"a piece has other bytes", inTree(func(b *bbolt.Bucket, id ids.Delivery) error {
+		{"a piece has other bytes", inTree(func(b tree, id ids.Delivery) error {
 			return b.Bucket(format.BodyKey(id[:])).Put(format.PieceKey(1), bytes.Repeat([]byte{1}, format.PieceBytes))
 		})},
-		{"an id is newer than the last one", inTree(func(b *bbolt.Bucket, _ ids.Delivery) error { return b.SetSequence(0) })},
-		{"a key is too short", inTree(func(b *bbolt.Bucket, _ ids.Delivery) error { return b.Put([]byte("short"), []byte("x")) })},
+		{"an id is newer than the last one", inTree(func(b tree, _ ids.Delivery) error { return b.SetSequence(0) })},
+		{"a key is too short", inTree(func(b tree, _ ids.Delivery) error { return b.Put([]byte("short"), []byte("x")) })},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
@@ -216,7 +218,7 @@ func TestRecountFindsDamagedDeliveries(t *testing.T) {
 			if _, err := s.Recount(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			s.changePages(t, func(tx *bbolt.Tx) error { return tt.damage(tx, id) })
+			s.changePages(t, func(tx *layered.Tx) error { return tt.damage(tx, id) })
 			if _, err := s.Recount(t.Context()); !errors.Is(err, storage.ErrDamaged) {
 				t.Errorf("Store.Recount: %v; want %v", err, storage.ErrDamaged)
 			}

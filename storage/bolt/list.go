@@ -35,7 +35,7 @@ func (l *recordLog) of(o format.Owner) keyRange {
 // the end. The returned key is valid until the transaction ends. If a page is damaged, next
 // goes on behind it.
 func (l *recordLog) next(in keyRange, after []byte) (key []byte, r format.Record, ok bool, err error) {
-	for from := format.Join(in.prefix, after); from != nil; from = l.store.keyBehind(in.tree, from) {
+	for from := format.Join(in.prefix, after); from != nil; from = l.store.file.KeyBehind(in.tree, from) {
 		key, r, ok, err = l.nextReadable(in, from, after)
 		if key != nil || !errors.Is(err, guard.ErrPage) {
 			return key, r, ok, err
@@ -115,7 +115,7 @@ func list[T any](ctx context.Context, s *Store, yield func(T, error) bool, next 
 		var ok bool
 		err := ctx.Err()
 		if err == nil {
-			err = s.view(func(tx *layered.Tx) (err error) {
+			err = s.file.View(func(tx *layered.Tx) (err error) {
 				v, ok, err = next(tx)
 				return err
 			})

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/file"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
@@ -46,13 +47,13 @@ func (h harm) inCopy(t *testing.T, raw []byte, offset int) []byte {
 
 // inFile harms the file of an open store, for the test and for the writer.
 func (h harm) inFile(t *testing.T, s *Store, offset int) {
-	f, err := os.OpenFile(s.path, os.O_RDWR, 0)
+	f, err := os.OpenFile(s.file.Path(), os.O_RDWR, 0)
 	must(t, err)
 	defer f.Close()
 	part := make([]byte, h.bytes)
 	_, err = f.ReadAt(part, int64(offset))
 	must(t, err)
-	must(t, s.betweenCommits(t.Context(), func() error { return h.apply(bytes.Clone(part), offset) }))
+	must(t, s.onWriter(t, func() error { return h.apply(bytes.Clone(part), offset) }))
 	must(t, h.apply(part, offset))
 	_, err = f.WriteAt(part, int64(offset))
 	must(t, err)
@@ -76,7 +77,7 @@ func eachPartOfAShortLog(t *testing.T, test func(t *testing.T, h harm, at int)) 
 
 func TestDamageInTheLogOfACrashedFileCostsOneRecordAtMostAndIsReported(t *testing.T) {
 	w := newShortLog(t)
-	raw, offset := w.crash(), int(w.redo.writer.Offset)
+	raw, offset := w.crash(), int(w.logState(t).place.Offset)
 	eachPartOfAShortLog(t, func(t *testing.T, h harm, at int) {
 		var mayLack []string
 		if record := []int{1, 2, 2, 3, 0, 0}[at/redo.BlockBytes]; record > 0 {
@@ -95,7 +96,7 @@ func TestDamageInTheLogOfACrashedFileCostsOneRecordAtMostAndIsReported(t *testin
 		got := servedBy(t, s)
 		got.wantBut(t, "Open", w.now(), mayLack)
 		servedBy(t, openUnverified(t, to, w.options)).want(t, "Salvage", got)
-		isReported := []bool{s.view(format.CheckNothingLost) != nil, len(damageIn(t, s)) > 0, errors.Is(errCopy, storage.ErrDamaged), len(lost) > 0}
+		isReported := []bool{s.file.View(format.CheckNothingLost) != nil, len(damageIn(t, s)) > 0, errors.Is(errCopy, storage.ErrDamaged), len(lost) > 0}
 		if lacks := len(got.changedKeys(w.now())) > 0; slices.Contains(isReported, !isReported[0]) || lacks && !isReported[0] {
 			t.Errorf("mail is missing: %v; the head, Verify, CopyFile and Salvage report damage: %v", lacks, isReported)
 		}
@@ -104,7 +105,7 @@ func TestDamageInTheLogOfACrashedFileCostsOneRecordAtMostAndIsReported(t *testin
 
 // openUnverified opens a store without verifying it, which failReads would prevent.
 func openUnverified(t *testing.T, path string, o Options) *Store {
-	s, err := openFile(path, o)
+	s, err := openVerified(path, o)
 	must(t, err)
 	t.Cleanup(func() { s.Close() })
 	return s
@@ -113,26 +114,26 @@ func openUnverified(t *testing.T, path string, o Options) *Store {
 func TestDamageInTheLogOfARunningStoreCostsNothing(t *testing.T) {
 	eachPartOfAShortLog(t, func(t *testing.T, h harm, at int) {
 		w := newShortLog(t)
-		h.inFile(t, w.Store, int(w.redo.writer.Offset)+at)
+		h.inFile(t, w.Store, int(w.logState(t).place.Offset)+at)
 		servedBy(t, w.Store).want(t, "the store", w.now())
-		wouldLose := len(redo.Read(w.dbFile, w.redo.writer.Place, w.names.Secret[:], uint64(w.writer.committed)).Records) < 3
+		wouldLose := len(redo.Read(w.file.Space().File(), w.logState(t).place, w.names.Secret[:], uint64(w.logState(t).commit)).Records) < 3
 		if damaged := damageIn(t, w.Store); wouldLose && len(damaged) == 0 {
 			t.Error("a record is damaged, and Verify reports nothing")
 		}
 		s := mustOpen(t, writeStore(t, w.crash()), w.options)
-		if servedBy(t, s).want(t, "a kill after the check", w.now()); s.view(format.CheckNothingLost) != nil {
-			t.Errorf("a kill after the check: got %v, want no loss", s.view(format.CheckNothingLost))
+		if servedBy(t, s).want(t, "a kill after the check", w.now()); s.file.View(format.CheckNothingLost) != nil {
+			t.Errorf("a kill after the check: got %v, want no loss", s.file.View(format.CheckNothingLost))
 		}
 		w.do(w.add("later", 100, "ann"))
 		must(t, w.Close())
-		wantPlain(t, "Close", w.path)
-		servedBy(t, openUnverified(t, w.path, w.options)).want(t, "a stop", w.now())
+		wantPlain(t, "Close", w.file.Path())
+		servedBy(t, openUnverified(t, w.file.Path(), w.options)).want(t, "a stop", w.now())
 	})
 }
 
 // recordOffsets returns where each record of a log that has seen no commit begins.
 func (w *workload) recordOffsets() (offsets []int) {
-	log := w.redo.writer.Place
+	log := w.logState(w.t).place
 	raw := w.crash()
 	for at := int(log.Offset); at < int(log.Offset)+log.Bytes; at += redo.BlockBytes {
 		first := raw[at+24:][:2] // in the head of a sector
@@ -141,8 +142,8 @@ func (w *workload) recordOffsets() (offsets []int) {
 			offsets = append(offsets, at)
 		}
 	}
-	if len(offsets) != w.durable.Overlay().Records() {
-		w.t.Fatalf("found %d records, want %d", len(offsets), w.durable.Overlay().Records())
+	if len(offsets) != w.logState(w.t).records {
+		w.t.Fatalf("found %d records, want %d", len(offsets), w.logState(w.t).records)
 	}
 	return offsets
 }
@@ -217,7 +218,7 @@ func (w *workload) wantUsable(earlier []served, affected []string) {
 	if n := w.now().count("mail", "note", "delivery"); n > 0 {
 		t.Errorf("after the expiry: got %v, want no mail", w.now())
 	}
-	must(t, w.view(func(tx *layered.Tx) error {
+	must(t, w.file.View(func(tx *layered.Tx) error {
 		for _, l := range []recordLog{w.mailLog(tx, 0), w.hookLog(tx, 0)} {
 			if key, _, ok, err := l.next(l.all(), []byte{0}); ok || err != nil {
 				t.Errorf("after the expiry: %s still has the record %x, %v", l.layout.Records, key, err)
@@ -234,16 +235,16 @@ func (w *workload) wantLossReported() {
 		func() {},
 		func() { w.Store = mustOpen(t, writeStore(t, w.crash()), w.options) },
 		func() { mustCompact(t, w.Store) },
-		func() { must(t, w.Close()); w.Store = mustOpen(t, w.path, w.options) },
+		func() { must(t, w.Close()); w.Store = mustOpen(t, w.file.Path(), w.options) },
 	} {
 		next()
 		_, errCopy := w.Copy(t.Context(), noProgress)
-		if !errors.Is(w.view(format.CheckNothingLost), storage.ErrDamaged) || !errors.Is(errCopy, storage.ErrDamaged) || len(damageIn(t, w.Store)) == 0 {
-			t.Errorf("the head = %v, Copy = %v, Verify = %q; want damage from each", w.view(format.CheckNothingLost), errCopy, damageIn(t, w.Store))
+		if !errors.Is(w.file.View(format.CheckNothingLost), storage.ErrDamaged) || !errors.Is(errCopy, storage.ErrDamaged) || len(damageIn(t, w.Store)) == 0 {
+			t.Errorf("the head = %v, Copy = %v, Verify = %q; want damage from each", w.file.View(format.CheckNothingLost), errCopy, damageIn(t, w.Store))
 		}
 	}
 	must(t, w.Close())
-	got, lost := w.salvage(t, w.path)
+	got, lost := w.salvage(t, w.file.Path())
 	if got.wantBut(t, "a late Salvage", w.now(), nil); len(lost) == 0 {
 		t.Error("a late Salvage reports nothing")
 	}
@@ -251,8 +252,8 @@ func (w *workload) wantLossReported() {
 
 // pagesBesideTheLog returns all pages that bbolt has used, except for those of the log.
 func (w *workload) pagesBesideTheLog() (ids []int) {
-	log := w.redo.writer.Place
-	must(w.t, w.view(func(tx *layered.Tx) error {
+	log := w.logState(w.t).place
+	must(w.t, w.file.View(func(tx *layered.Tx) error {
 		for id := range int(tx.Size() / pageBytes) {
 			if at := int64(id) * pageBytes; at < log.Offset || at >= log.Offset+int64(log.Bytes) {
 				ids = append(ids, id)
@@ -320,8 +321,8 @@ func TestADamagedPageBelowTheOverlayStopsNoOtherMailbox(t *testing.T) {
 				w.wantAllOrAReport(answered)
 				return
 			}
-			if err := errors.Join(w.Probe(t.Context()), w.writer.ready()); err != nil || w.durable.Overlay() != nil {
-				t.Fatalf("got %v and %d records, want a commit of the overlay", err, w.durable.Overlay().Records())
+			if err := errors.Join(w.Probe(t.Context()), w.file.Ready()); err != nil || w.logState(t).records > 0 {
+				t.Fatalf("got %v and %d records, want a commit of the overlay", err, w.logState(t).records)
 			}
 			got, _ := readServed(t, w.Store)
 			for _, key := range answered.changedKeys(w.history[0]) {
@@ -338,10 +339,10 @@ func TestADamagedPageBelowTheOverlayStopsNoOtherMailbox(t *testing.T) {
 func (w *workload) wantAllOrAReport(answered served) {
 	t := w.t
 	_ = w.Close() // it may fail for the damage
-	if got, lost := w.salvage(t, w.path); len(lost) == 0 {
+	if got, lost := w.salvage(t, w.file.Path()); len(lost) == 0 {
 		got.want(t, "Salvage without a report", answered)
 	}
-	s, err := Open(w.path, w.options)
+	s, err := Open(w.file.Path(), w.options)
 	if errors.Is(err, storage.ErrDamaged) {
 		return
 	}
@@ -352,14 +353,27 @@ func (w *workload) wantAllOrAReport(answered served) {
 	}
 }
 
-// zeroLeafOf damages the leaf that has a body, and any old version of it.
-func (w *workload) zeroLeafOf(label string) {
+// leavesOf returns the leaf that has a body, and any old version of it.
+func (w *workload) leavesOf(label string) []int {
 	raw := w.crash()
-	for _, id := range w.pagesBesideTheLog() {
-		if bytes.Contains(raw[id*pageBytes:][:pageBytes], []byte(label+":")) {
-			zeroPage().inFile(w.t, w.Store, id*pageBytes)
+	return slices.DeleteFunc(w.pagesBesideTheLog(), func(id int) bool { return !bytes.Contains(raw[id*pageBytes:][:pageBytes], []byte(label+":")) })
+}
+
+// restartAndZeroLeafOf kills and starts the store. A leaf goes bad after the start has verified it, and before the commit
+// of the log.
+func (w *workload) restartAndZeroLeafOf(label string) {
+	path, s := writeStore(w.t, w.crash()), newStore(w.options)
+	_, err := s.start(file.Open(w.t.Context(), path, s.opts.ofFile(), func(f *file.File) (file.Tables, error) {
+		for _, id := range w.leavesOf(label) {
+			if _, err := f.Space().File().WriteAt(make([]byte, pageBytes), int64(id)*pageBytes); err != nil {
+				return nil, err
+			}
 		}
-	}
+		return s.load(f)
+	}))
+	must(w.t, err)
+	w.t.Cleanup(func() { s.Close() })
+	w.Store = s
 }
 
 func TestALeafThatGoesBadAfterAChangeToItIsRepaired(t *testing.T) {
@@ -373,10 +387,12 @@ func TestALeafThatGoesBadAfterAChangeToItIsRepaired(t *testing.T) {
 			w := newWorkload(t, 8)
 			w.do(w.remove("old 30", boxName(30%workloadBox)))
 			before := w.now()
-			w.zeroLeafOf("old 30")
+			for _, id := range w.leavesOf("old 30") {
+				zeroPage().inFile(t, w.Store, id*pageBytes)
+			}
 			next(w)
 			must(t, w.Close())
-			got := w.servedFrom(t, "Close", w.path)
+			got := w.servedFrom(t, "Close", w.file.Path())
 			got.wantBut(t, "Close", before, slices.DeleteFunc(got.changedKeys(before), func(key string) bool {
 				return before[key] != "" && !strings.HasPrefix(before[key], "old 31:")
 			}))
@@ -387,20 +403,20 @@ func TestALeafThatGoesBadAfterAChangeToItIsRepaired(t *testing.T) {
 func TestAnOverlayThatCannotBeCommittedIsShownAndLeftToSalvage(t *testing.T) {
 	w := newWorkload(t, 8)
 	w.do(w.remove("old 30", boxName(30%workloadBox)), w.add("logged", 100, "ann"))
-	withoutCopies, err := readRedo(w.db, w.dbFile) // as after a crash
-	must(t, err)
-	w.durable.SetOverlay(withoutCopies)
-	w.zeroLeafOf("old 30")
+	w.restartAndZeroLeafOf("old 30")
 	for _, err := range []error{w.Probe(t.Context()), w.Mailbox().Ready(t.Context()), w.add("refused", 100, "bob")()} {
-		if !errors.Is(err, errStuck{}) || !errors.Is(err, storage.ErrDamaged) {
-			t.Errorf("got %v, want %v", err, errStuck{})
+		if !errors.Is(err, storage.ErrDamaged) || !strings.Contains(err.Error(), "keeps all changes from being written") {
+			t.Errorf("got %v, want that no change can be written", err)
 		}
+	}
+	if err := w.CheckWriting(t.Context()); err != nil {
+		t.Errorf("CheckWriting: got %v, want nil, because a restart would not help", err)
 	}
 	if got, _ := readServed(t, w.Store); got.id("mail ann", "logged") == nil {
 		t.Error("the mail in the log is not served")
 	}
 	must(t, w.Close())
-	if got, lost := w.salvage(t, w.path); got.id("mail ann", "logged") == nil || got.id("mail bob", "refused") != nil || len(lost) == 0 {
+	if got, lost := w.salvage(t, w.file.Path()); got.id("mail ann", "logged") == nil || got.id("mail bob", "refused") != nil || len(lost) == 0 {
 		t.Errorf("Salvage: got %v and the losses %q, want the mail in the log and a report", got, lost)
 	}
 }

@@ -112,7 +112,7 @@ func watchDisk(t *testing.T) *watchedDisk {
 // follow also watches the writer of a store, and returns the store.
 func (d *watchedDisk) follow(s *Store) *Store {
 	d.t.Helper()
-	must(d.t, s.betweenCommits(d.t.Context(), d.watch))
+	must(d.t, s.onWriter(d.t, d.watch))
 	return s
 }
 

@@ -20,10 +20,12 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 )
 
-// failCall makes a change, whose write or sync with this number fails. It returns for each call whether that is a sync.
-func (d *watchedDisk) failCall(number int, errno unix.Errno, change func() error) (calls []bool, err error) {
+// failCall makes a change to the store of w, whose write or sync with this number fails. It returns for each call whether that is a sync.
+func (d *watchedDisk) failCall(w *workload, number int, errno unix.Errno, change func() error) (calls []bool, err error) {
+	path := w.file.Path()
 	err = d.during(change, func(isSync bool) unix.Errno {
 		if calls = append(calls, isSync); len(calls) == number {
+			w.failed, _ = os.ReadFile(path) // an empty file fails the test
 			return errno
 		}
 		return 0
@@ -32,7 +34,7 @@ func (d *watchedDisk) failCall(number int, errno unix.Errno, change func() error
 }
 
 // failing makes a change to a store, during which one call to the disk may fail.
-type failing func(s *Store, change func() error) error
+type failing func(w *workload, change func() error) error
 
 // eachFailure calls test without a failure, and then with a failure of each call that it has made. The short form leaves
 // out most writes that no sync follows.
@@ -40,12 +42,9 @@ func eachFailure(t *testing.T, name string, test func(t *testing.T, fail failing
 	run := func(number int, errno unix.Errno) (calls []bool) {
 		t.Run(fmt.Sprint(name, ", call ", number, ", ", errno), func(t *testing.T) {
 			disk := watchDisk(t)
-			test(t, func(s *Store, change func() error) (err error) {
-				disk.follow(s)
-				calls, err = disk.failCall(number, errno, func() error {
-					defer s.awaitWriter(t)
-					return change()
-				})
+			test(t, func(w *workload, change func() error) (err error) {
+				disk.follow(w.Store)
+				calls, err = disk.failCall(w, number, errno, w.settled(change))
 				return err
 			})
 			if number == 0 && !slices.Contains(calls, true) {
@@ -66,12 +65,12 @@ func eachFailure(t *testing.T, name string, test func(t *testing.T, fail failing
 func TestAFailedWriteOrSyncLosesNothingAndRefusesNothingThatThenExists(t *testing.T) {
 	eachFailure(t, "creating the log", func(t *testing.T, fail failing) {
 		w := newWorkloadWithoutLog(t, 6)
-		w.wantOutcome(fail(w.Store, w.add("doubtful", 100, "ann")))
+		w.wantOutcome(fail(w, w.add("doubtful", 100, "ann")))
 	})
 	for name, size := range map[string]int{"a record": 5000, "a full log": 9000} {
 		eachFailure(t, name, func(t *testing.T, fail failing) {
 			w := newShortLog(t)
-			w.wantOutcome(fail(w.Store, w.add("doubtful", size, "ann")))
+			w.wantOutcome(fail(w, w.add("doubtful", size, "ann")))
 		})
 	}
 }
@@ -79,7 +78,10 @@ func TestAFailedWriteOrSyncLosesNothingAndRefusesNothingThatThenExists(t *testin
 // wantOutcome checks a store after the deposit of "doubtful" has ended with err.
 func (w *workload) wantOutcome(err error) {
 	t := w.t
-	killed := mustOpen(t, writeStore(t, w.crash()), w.options)
+	if !errors.Is(err, storage.ErrReopening) { // otherwise the repair has changed the file since the answer
+		w.failed = w.crash()
+	}
+	killed := mustOpen(t, writeStore(t, w.failed), w.options)
 	isRefused := err != nil && !errors.Is(err, storage.ErrReopening)
 	answered := w.now()
 	want := func(who string, got served) (exists bool) {
@@ -93,8 +95,8 @@ func (w *workload) wantOutcome(err error) {
 		return exists
 	}
 	atOnce := servedBy(t, killed)
-	if want("a kill", atOnce); killed.view(format.CheckNothingLost) != nil {
-		t.Errorf("a kill: %v", killed.view(format.CheckNothingLost))
+	if want("a kill", atOnce); killed.file.View(format.CheckNothingLost) != nil {
+		t.Errorf("a kill: %v", killed.file.View(format.CheckNothingLost))
 	}
 	for errors.Is(w.CheckWriting(t.Context()), storage.ErrReopening) {
 	}
@@ -107,25 +109,25 @@ func (w *workload) wantOutcome(err error) {
 	}
 	servedBy(t, mustOpen(t, writeStore(t, w.crash()), w.options)).want(t, "a later kill", w.now())
 	must(t, w.Close())
-	w.servedFrom(t, "Close", w.path).want(t, "Close", w.now())
+	w.servedFrom(t, "Close", w.file.Path()).want(t, "Close", w.now())
 }
 
 func TestAFailedWriteOrSyncOfTheStopOrTheReplayLosesNothing(t *testing.T) {
 	wantAll := func(t *testing.T, w *workload) {
-		s := mustOpen(t, w.path, w.options)
+		s := mustOpen(t, w.file.Path(), w.options)
 		if servedBy(t, s).want(t, "the next start", w.now()); len(damageIn(t, s)) > 0 {
 			t.Errorf("the next start: got %q, want no damage", damageIn(t, s))
 		}
 	}
 	eachFailure(t, "the stop", func(t *testing.T, fail failing) {
 		w := newShortLog(t)
-		_ = fail(w.Store, w.Close) // it may report the failure
+		_ = fail(w, w.Close) // it may report the failure
 		wantAll(t, w)
 	})
 	eachFailure(t, "the replay", func(t *testing.T, fail failing) {
 		w := newShortLog(t)
 		path := writeStore(t, w.crash())
-		must(t, fail(w.Store, func() (err error) { w.Store, err = Open(path, w.options); return err }))
+		must(t, fail(w, func() (err error) { w.Store, err = Open(path, w.options); return err }))
 		servedBy(t, w.Store).want(t, "the start", w.now())
 		must(t, w.Close())
 		wantAll(t, w)
@@ -137,17 +139,17 @@ func TestTheOverlayIsServedWhileTheStoreIsReadOnly(t *testing.T) {
 	must(t, w.Close())
 	var isReadOnly atomic.Bool
 	o := w.options
-	o.openFile = func(path string, flag int, mode os.FileMode) (*os.File, error) {
+	o.tuning.OpenFile = func(path string, flag int, mode os.FileMode) (*os.File, error) {
 		if isReadOnly.Load() {
 			return nil, unix.EROFS
 		}
 		return os.OpenFile(path, flag, mode)
 	}
-	w.Store = disk.follow(mustOpen(t, w.path, o))
+	w.Store = disk.follow(mustOpen(t, w.file.Path(), o))
 	w.beginLog()
 	w.do(w.everyChange()...)
 	isReadOnly.Store(true)
-	if _, err := disk.failCall(1, unix.EROFS, w.add("refused", 100, "ann")); !errors.Is(err, storage.ErrReopening) {
+	if _, err := disk.failCall(w, 1, unix.EROFS, w.add("refused", 100, "ann")); !errors.Is(err, storage.ErrReopening) {
 		t.Fatalf("got %v, want %v", err, storage.ErrReopening)
 	}
 	awaitReadOnly(t, w.Store)
@@ -155,7 +157,7 @@ func TestTheOverlayIsServedWhileTheStoreIsReadOnly(t *testing.T) {
 	f, err := w.Copy(t.Context(), noProgress)
 	w.servedFrom(t, "Copy", save(t, f, err)).want(t, "Copy", w.now())
 	must(t, w.Close())
-	servedBy(t, mustOpen(t, w.path, w.options)).want(t, "the next start", w.now())
+	servedBy(t, mustOpen(t, w.file.Path(), w.options)).want(t, "the next start", w.now())
 }
 
 // The commit has the overlay. A disk that is reset forgets it after the store has read it.
@@ -164,7 +166,7 @@ func TestTheOverlayOutlastsAFailedCommitThatTheDiskShowsOnlyForAWhile(t *testing
 	must(t, w.Close())
 	var firstPages []byte
 	o, opens := w.options, 0
-	o.openFile = func(path string, flag int, mode os.FileMode) (*os.File, error) {
+	o.tuning.OpenFile = func(path string, flag int, mode os.FileMode) (*os.File, error) {
 		if opens++; opens == 2 {
 			return nil, unix.EROFS
 		}
@@ -174,7 +176,7 @@ func TestTheOverlayOutlastsAFailedCommitThatTheDiskShowsOnlyForAWhile(t *testing
 		}
 		return f, err
 	}
-	w.Store = disk.follow(mustOpen(t, w.path, o))
+	w.Store = disk.follow(mustOpen(t, w.file.Path(), o))
 	w.beginLog()
 	w.do(w.add("answered", 100, "ann"))
 	firstPages = w.crash()[:2*pageBytes]
@@ -194,7 +196,7 @@ func TestTheOverlayOutlastsAFailedCommitThatTheDiskShowsOnlyForAWhile(t *testing
 	}
 	servedBy(t, w.Store).want(t, "the repair", w.now())
 	must(t, w.Close())
-	w.servedFrom(t, "Close", w.path).want(t, "Close", w.now())
+	w.servedFrom(t, "Close", w.file.Path()).want(t, "Close", w.now())
 }
 
 // The task meets a damaged page once, as in a batch with another task that needs that page.
@@ -212,9 +214,10 @@ func TestAFailedSyncAfterADamagedPageStopsTheWriting(t *testing.T) {
 				}
 				return t.deposit(d)
 			})
-			err = disk.during(func() error { return w.writer.do(t.Context(), deposit) }, func(isSync bool) unix.Errno {
+			err = disk.during(func() error { return w.Store.do(t.Context(), deposit) }, func(isSync bool) unix.Errno {
 				if isSync {
 					if syncs++; syncs == failing {
+						w.failed, _ = os.ReadFile(w.file.Path()) // an empty file fails the test
 						return unix.EIO
 					}
 				}
@@ -228,11 +231,17 @@ func TestAFailedSyncAfterADamagedPageStopsTheWriting(t *testing.T) {
 	}
 }
 
+func (s *Store) setFloor(t *testing.T, bytes int64) {
+	must(t, s.onWriter(t, func() error { s.file.Space().Floor = bytes; return nil }))
+}
+
 // newScatteredOverlay returns a store on a small disk, whose overlay changes as many full leaves as it may, and whose
 // file has no more free pages than the store insists on. want has the number of messages of each mailbox.
 func newScatteredOverlay(t *testing.T, disk string) (s *Store, want map[string]int) {
 	const mailboxes = 4000
-	s, want = mustOpen(t, filepath.Join(disk, "holdmail.db"), smallOptions()), map[string]int{}
+	o := smallOptions()
+	o.tuning.RedoPause = time.Nanosecond
+	s, want = mustOpen(t, filepath.Join(disk, "holdmail.db"), o), map[string]int{}
 	ids := map[string][]string{}
 	for first := 0; first < mailboxes; first += 20 {
 		var all []storage.Envelope
@@ -245,15 +254,15 @@ func newScatteredOverlay(t *testing.T, disk string) (s *Store, want map[string]i
 			ids[boxName(first+i)], want[boxName(first+i)] = id, 1
 		}
 	}
-	s.writer.space.Floor = 1 << 40 // the file grows no more, and has no spare pages after these deposits
+	s.setFloor(t, 1<<40) // the file grows no more, and has no spare pages after these deposits
 	for err := error(nil); !errors.Is(err, storage.ErrDiskFull); {
 		_, err = s.Mailbox().Add(t.Context(), storage.Envelope{Recipients: []string{"ann"}, Body: make([]byte, 30_000)})
 	}
-	s.writer.space.Floor, s.writer.redoEnded = 0, time.Time{}
+	s.setFloor(t, 0)
 	must(t, s.Probe(t.Context()))
 	random, longest := rand.New(rand.NewPCG(1, 1)), 0
 	for i, box := range random.Perm(mailboxes) {
-		name, before := boxName(box), s.durable.Overlay().Records()
+		name, before := boxName(box), s.logState(t).records
 		if i%4 == 0 {
 			s.mustAdd(t, labelled("new", 2000), name)
 			want[name]++
@@ -261,7 +270,7 @@ func newScatteredOverlay(t *testing.T, disk string) (s *Store, want map[string]i
 			s.mustRemove(t, name, ids[name])
 			want[name]--
 		}
-		records := s.durable.Overlay().Records()
+		records := s.logState(t).records
 		if records == 0 && before > 0 { // the overlay had become too large
 			longest = before
 		}
@@ -278,7 +287,7 @@ func TestAScatteredOverlayIsCommittedOnAFullDisk(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			disk := mountDisk(t, 40<<20)
 			s, want := newScatteredOverlay(t, disk)
-			path := s.path
+			path := s.file.Path()
 			if name == "a kill" {
 				path += ".killed"
 				must(t, os.WriteFile(path, s.Crash(t), 0o600))
@@ -294,7 +303,7 @@ func TestAScatteredOverlayIsCommittedOnAFullDisk(t *testing.T) {
 			default:
 				must(t, s.Probe(t.Context()))
 			}
-			if s.durable.Overlay() != nil {
+			if log := s.logState(t); log.records > 0 || log.hasLog() != (name == "a probe") {
 				t.Error("the overlay is not committed")
 			}
 			for box, n := range want {

@@ -14,10 +14,10 @@ import (
 
 // mendAfterLoss makes the records and the index agree, if the log has ever lost a record. The totals are left to Salvage.
 func (s *Store) mendAfterLoss(ctx context.Context) error {
-	if !errors.Is(s.viewNow(format.CheckNothingLost), format.ErrLostChanges) {
+	if !errors.Is(s.file.View(format.CheckNothingLost), format.ErrLostChanges) {
 		return nil
 	}
-	return s.writer.do(ctx, &task{work: func(t *txn) error {
+	return s.do(ctx, &task{work: func(t *txn) error {
 		return errors.Join(t.mail.mendRecords(), t.hooks.mendRecords(), t.mail.dropStrayEntries())
 	}})
 }

@@ -15,8 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
-	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
+	"github.com/holdmail/holdmail/storage/bolt/internal/file"
 )
 
 const (
@@ -96,7 +95,7 @@ func (r *cutRecorder) record(name, path string, syncs int, change func() error) 
 // recordCuts goes through the life of three logs.
 func recordCuts(t *testing.T) *cutRecorder {
 	r := newCutRecorder(t, 16)
-	path := r.path
+	path := r.file.Path()
 	r.record("creating the log", path, 4, r.setRow("x0", "begins the log"))
 	for i, change := range r.everyChange() { // they fill the log once
 		r.record(fmt.Sprint("change ", i), path, 0, change)
@@ -150,10 +149,10 @@ func TestEveryCommandHasAllThatWasAnsweredAfterAPowerCut(t *testing.T) {
 // The root of such a commit is the newest in the file, although the first two pages do not name it.
 func TestSalvagePrefersTheLogToACommitThatLacksASector(t *testing.T) {
 	r := newCutRecorder(t, 2)
-	r.record("creating the log", r.path, 4, r.setRow("x0", "begins the log"))
-	r.record("a record", r.path, 1, r.add("first", 1500, "ann"))
-	r.record("a record", r.path, 1, r.add("second", 3000, "bob"))
-	r.record("emptying the log", r.path, 2, r.add("third", 100, "cid"))
+	r.record("creating the log", r.file.Path(), 4, r.setRow("x0", "begins the log"))
+	r.record("a record", r.file.Path(), 1, r.add("first", 1500, "ann"))
+	r.record("a record", r.file.Path(), 1, r.add("second", 3000, "bob"))
+	r.record("emptying the log", r.file.Path(), 2, r.add("third", 100, "cid"))
 	for _, c := range []powerCut{r.cuts[0], r.cuts[2], r.cuts[6]} {
 		t.Run(c.name, func(t *testing.T) {
 			skipSyncs(t)
@@ -191,21 +190,20 @@ func (w *workload) salvage(t *testing.T, path string) (got served, lost []string
 func (w *workload) salvageAfterCut(t *testing.T, path string) (got served, lost []string) {
 	t.Helper()
 	got, lost = w.salvage(t, path)
-	return got, slices.DeleteFunc(lost, func(what string) bool { return what == unconfirmedCommit })
+	return got, slices.DeleteFunc(lost, func(what string) bool {
+		return strings.HasPrefix(what, "a last commit, which may never have been confirmed")
+	})
 }
 
 // streamFile is CopyFile as it works for a large file on a 32-bit board.
-func streamFile(t *testing.T, path string) (*os.File, error) {
-	db, err := openReadOnly(path)
-	must(t, err)
-	defer db.Close()
-	space, err := diskspace.New(path, 0)
-	must(t, err)
-	defer space.Close()
-	changes, err := readRedo(db, space.File())
-	must(t, err)
-	c := copier{from: func(fn func(*layered.Tx) error) error { return layered.View(db, changes, fn) }, space: space, progress: noProgress, streamed: true}
-	return c.copy(t.Context(), path)
+func (w *workload) streamFile(t *testing.T, path string) (copied *os.File, err error) {
+	o := w.options.ofFile()
+	o.MaxMappedCopy = 1
+	err = file.Read(t.Context(), path, o, func(f *file.File) error {
+		copied, err = f.Copy(t.Context(), noProgress)
+		return err
+	})
+	return copied, err
 }
 
 func (a served) count(kinds ...string) (n int64) {
@@ -224,7 +222,7 @@ func (w *workload) wantInEveryCommand(t *testing.T, raw []byte, allowed []served
 	defer s.Close()
 	want := servedBy(t, s)
 	want.want(t, "Open", allowed...)
-	if damaged := damageIn(t, s); s.damages.count() > 0 || len(damaged) > 0 {
+	if damaged := damageIn(t, s); s.file.Damages.Count() > 0 || len(damaged) > 0 {
 		t.Errorf("Verify: got %q, want no damage", damaged)
 	}
 	var copies int64
@@ -237,12 +235,15 @@ func (w *workload) wantInEveryCommand(t *testing.T, raw []byte, allowed []served
 	}
 	mustCompact(t, s)
 	must(t, s.Close())
-	w.servedFrom(t, "Compact", s.path).want(t, "Compact", want)
+	w.servedFrom(t, "Compact", s.file.Path()).want(t, "Compact", want)
 
-	w.wantInSummaries(t, path, s.path, want)
+	w.wantInSummaries(t, path, s.file.Path(), want)
+	if found, err := CheckFile(ctx, path, w.options); err != nil || len(found.Damaged) > 0 || found.Held.Messages < want.count("mail") {
+		t.Errorf("CheckFile: got %+v, %v; want %d messages and no damage", found, err, want.count("mail"))
+	}
 	f, err := CopyFile(ctx, path, noProgress)
 	w.servedFrom(t, "CopyFile", save(t, f, err)).want(t, "CopyFile", want)
-	f, err = streamFile(t, path)
+	f, err = w.streamFile(t, path)
 	w.servedFrom(t, "a streamed copy", save(t, f, err)).want(t, "a streamed copy", want)
 	salvaged, lost := w.salvageAfterCut(t, path)
 	if salvaged.want(t, "Salvage", allowed...); len(lost) > 0 {
@@ -254,7 +255,7 @@ func (w *workload) wantInEveryCommand(t *testing.T, raw []byte, allowed []served
 	if !r.Known || r.Newer > 0 || len(r.Returning) > 0 {
 		t.Errorf("PrepareRestore of the file over itself: got %+v, want no difference", r)
 	}
-	w.servedFrom(t, "PrepareRestore", r.prepared).want(t, "PrepareRestore", want)
+	w.servedFrom(t, "PrepareRestore", r.copy.Path()).want(t, "PrepareRestore", want)
 	if !bytes.Equal(bytesOf(t, path), raw) {
 		t.Error("a reader has changed the file")
 	}
@@ -292,7 +293,7 @@ func TestAStoreWhoseOnlyMailIsInTheLogIsNotEmpty(t *testing.T) {
 			t.Errorf("IsEmpty: got %v, %v; want %v", got, err, want)
 		}
 	}
-	if later, _, err := HasLaterMail(after, before); !later || err != nil || s.durable.Overlay() == nil {
+	if later, _, err := HasLaterMail(after, before); !later || err != nil || s.logState(t).records == 0 {
 		t.Errorf("HasLaterMail: got %v, %v; want later mail in the log", later, err)
 	}
 }
@@ -324,15 +325,18 @@ func TestNoReaderSeesAChangeBeforeItsLastSyncHasEnded(t *testing.T) {
 func TestReadersDoNotWaitWhileTheFileOutgrowsItsMapping(t *testing.T) {
 	disk, o := watchDisk(t), smallOptions()
 	o.Caps.RecipientBytes, o.Caps.TotalBytes = 1<<30, 1<<30
+	var limit unix.Rlimit // with any limit, the first mapping has 64 MiB
+	must(t, unix.Getrlimit(unix.RLIMIT_AS, &limit))
+	must(t, unix.Setrlimit(unix.RLIMIT_AS, &unix.Rlimit{Cur: min(limit.Cur, 1<<62), Max: limit.Max}))
 	s := disk.follow(mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o))
+	must(t, unix.Setrlimit(unix.RLIMIT_AS, &limit))
 	s.mustAdd(t, []byte("hello"), "ann")
-	must(t, s.betweenCommits(t.Context(), func() error { return s.writer.refit(64 << 20) }))
 	deposit := func() error {
 		s.mustAdd(t, make([]byte, 3<<20), "bob")
 		s.awaitWriter(t)
 		return nil
 	}
-	for s.writer.space.Size() < 80<<20 {
+	for s.file.Space().Size() < 80<<20 {
 		must(t, disk.during(deposit, func(isSync bool) unix.Errno {
 			if isSync {
 				wantMail(t, s, "ann", []byte("hello"))

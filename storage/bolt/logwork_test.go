@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/file"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
@@ -140,20 +141,24 @@ type workload struct {
 	options Options
 	clock   *clock.Fake
 	history []served
+	failed  []byte // the file at the moment at which a call to the disk has failed
 }
 
 // newWorkload returns a store with trees of several leaves, with expired mail, and with an empty log of so many blocks.
-func newWorkload(t *testing.T, blocks int) *workload {
+func newWorkload(t *testing.T, blocks int, tune ...func(*file.Tuning)) *workload {
 	t.Helper()
-	w := newWorkloadWithoutLog(t, blocks)
+	w := newWorkloadWithoutLog(t, blocks, tune...)
 	w.beginLog()
 	return w
 }
 
-func newWorkloadWithoutLog(t *testing.T, blocks int) *workload {
+func newWorkloadWithoutLog(t *testing.T, blocks int, tune ...func(*file.Tuning)) *workload {
 	t.Helper()
 	w := &workload{t: t, options: smallOptions(), clock: clock.NewFake(createdAt())}
-	w.options.Clock, w.options.redoBytes, w.options.repairPause = w.clock, blocks*redo.BlockBytes, time.Millisecond
+	w.options.Clock, w.options.tuning.RedoBytes, w.options.tuning.RepairPause = w.clock, blocks*redo.BlockBytes, time.Millisecond
+	for _, change := range tune {
+		change(&w.options.tuning)
+	}
 	w.Store = mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), w.options)
 	all := []storage.Envelope{
 		{Recipients: []string{"ann", "bob"}, Body: labelled("old shared", 100)},
@@ -168,7 +173,7 @@ func newWorkloadWithoutLog(t *testing.T, blocks int) *workload {
 	must(t, err)
 	deposit := d.task(func(t *txn) error { return t.deposit(d) })
 	deposit.pages = 1 // the estimate would double the file, which tests copy often
-	must(t, w.writer.do(t.Context(), deposit))
+	must(t, w.Store.do(t.Context(), deposit))
 	w.clock.Advance(2 * time.Second)
 	w.history = []served{servedBy(t, w.Store)}
 	return w
@@ -177,7 +182,7 @@ func newWorkloadWithoutLog(t *testing.T, blocks int) *workload {
 func (w *workload) beginLog() {
 	w.t.Helper()
 	w.do(w.setRow("x0", "begins the log"))
-	if w.history = []served{w.now()}; !w.redo.isOpen() {
+	if w.history = []served{w.now()}; !w.logState(w.t).hasLog() {
 		w.t.Fatal("the store has no log after a small change")
 	}
 }
@@ -276,11 +281,11 @@ func (w *workload) everyChange() []func() error {
 }
 
 // newLoggedWorkload returns a store whose log has one record for each of everyChange, and some empty blocks.
-func newLoggedWorkload(t *testing.T) *workload {
+func newLoggedWorkload(t *testing.T, tune ...func(*file.Tuning)) *workload {
 	t.Helper()
-	w := newWorkload(t, 30)
+	w := newWorkload(t, 30, tune...)
 	w.do(w.everyChange()...)
-	if got, want := w.durable.Overlay().Records(), len(w.history)-1; got != want {
+	if got, want := w.logState(t).records, len(w.history)-1; got != want {
 		t.Fatalf("the log has %d records, want %d", got, want)
 	}
 	return w

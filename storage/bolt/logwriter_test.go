@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/file"
 	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 )
 
@@ -20,7 +21,7 @@ func TestTwentyRestartsGrowTheFileByOneLogAtMost(t *testing.T) {
 		var sizes []int64
 		for range 20 {
 			w.do(w.add("kept", 100, "ann"))
-			path := w.path
+			path := w.file.Path()
 			if killed {
 				path = writeStore(t, w.crash())
 			}
@@ -65,30 +66,28 @@ func TestATaskThatChangesNothingLeavesTheLogAndTheFileAlone(t *testing.T) {
 
 func TestProbeCommitsTheOverlayOnce(t *testing.T) {
 	w := newShortLog(t)
-	before := w.writer.committed
+	before := w.logState(t).commit
 	must(t, w.Probe(t.Context()))
-	if w.durable.Overlay() != nil || w.writer.committed != before+1 || !w.redo.isOpen() {
-		t.Errorf("got %d records and %d commits, want an empty log after one commit", w.durable.Overlay().Records(), w.writer.committed-before)
+	if w.logState(t).records > 0 || w.logState(t).commit != before+1 || !w.logState(t).hasLog() {
+		t.Errorf("got %d records and %d commits, want an empty log after one commit", w.logState(t).records, w.logState(t).commit-before)
 	}
 	raw := w.crash()
-	clear(raw[w.redo.writer.Offset+redo.BlockBytes:][:w.redo.writer.Bytes-redo.BlockBytes])
+	clear(raw[w.logState(t).place.Offset+redo.BlockBytes:][:w.logState(t).place.Bytes-redo.BlockBytes])
 	servedBy(t, mustOpen(t, writeStore(t, raw), w.options)).want(t, "the commit", w.now())
 }
 
 func TestCopiesAndCompactionsOfARunningStoreHaveTheOverlayAndNoLog(t *testing.T) {
-	for _, maxMapped := range []int64{1 << 40, 1} {
-		w := newLoggedWorkload(t)
-		w.opts.maxMappedCopy = maxMapped
+	streamed := newLoggedWorkload(t, func(o *file.Tuning) { o.MaxMappedCopy = 1 })
+	w := newLoggedWorkload(t, func(o *file.Tuning) { o.RedoPause = time.Nanosecond })
+	for _, w := range []*workload{streamed, w} {
 		f, err := w.Copy(t.Context(), noProgress)
 		w.servedFrom(t, "Copy", save(t, f, err)).want(t, "Copy", w.now())
-		w.opts.maxMappedCopy = 1 << 40
-		mustCompact(t, w.Store)
-		w.servedFrom(t, "Compact", writeStore(t, w.crash())).want(t, "Compact", w.now())
-		w.writer.redoEnded = time.Time{}
-		w.beginLog()
-		w.do(w.add("after", 100, "ann"))
-		servedBy(t, mustOpen(t, writeStore(t, w.crash()), w.options)).want(t, "a new log", w.now())
 	}
+	mustCompact(t, w.Store)
+	w.servedFrom(t, "Compact", writeStore(t, w.crash())).want(t, "Compact", w.now())
+	w.beginLog()
+	w.do(w.add("after", 100, "ann"))
+	servedBy(t, mustOpen(t, writeStore(t, w.crash()), w.options)).want(t, "a new log", w.now())
 }
 
 func TestSharesAndTheChangesToNotesFollowARecord(t *testing.T) {
@@ -107,8 +106,8 @@ func TestSharesAndTheChangesToNotesFollowARecord(t *testing.T) {
 		if version = c.Version; !slices.Equal(append(c.Replaced, c.Removed...), want) || !c.Complete {
 			t.Errorf("change %d: got %+v, want changes to the notes %q", i, c, want)
 		}
-		if _, err := w.Recount(t.Context()); err != nil || w.durable.Overlay().Records() != i+1 {
-			t.Errorf("change %d: got %v and %d records, want right shares and %d", i, err, w.durable.Overlay().Records(), i+1)
+		if _, err := w.Recount(t.Context()); err != nil || w.logState(t).records != i+1 {
+			t.Errorf("change %d: got %v and %d records, want right shares and %d", i, err, w.logState(t).records, i+1)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
+	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/internal/ids"
 )
 
@@ -94,7 +95,7 @@ func (m *Mailbox) List(ctx context.Context, recipient, after string) iter.Seq2[s
 		}
 		key, last := format.SequenceKey(sequence), uint64(0)
 		list(ctx, m.store, yield, func(tx *layered.Tx) (msg storage.Message, ok bool, err error) {
-			l := m.store.mailLog(tx, m.store.age.Age())
+			l := m.store.mailLog(tx, m.store.file.Age.Age())
 			if last == 0 {
 				last = l.records.Sequence()
 			}
@@ -142,12 +143,8 @@ type deposit struct {
 // copy one leaf with its share of branches and of leaves that split. If a commit needs
 // more, the writer grows the file and tries again.
 func depositPages(body, copies int) int64 {
-	return int64(body)/pageBytes + int64(body)/format.PieceBytes + 8 + int64(copies)*5/4
+	return int64(body)/pages.Size + int64(body)/format.PieceBytes + 8 + int64(copies)*5/4
 }
-
-// commitPages is how many pages a commit needs besides the pages of its deposits, including
-// the removal of expired records.
-const commitPages = 32 + 4*expirePerAdd
 
 // maxBodyBytes is the largest body, with its note, that the file format allows for.
 const maxBodyBytes = 1 << 30

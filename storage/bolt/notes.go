@@ -13,6 +13,7 @@ import (
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
+	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
 
 // A note is in a bucket of its own, with the key of its envelope. Only mail with notes therefore
@@ -29,7 +30,7 @@ func noteRoom(note []byte) int {
 
 // notePages estimates how many pages a new note needs. A page with notes also has a part of its
 // neighbours.
-func notePages(note []byte) int64 { return int64(noteRoom(note)) * 4 / pageBytes }
+func notePages(note []byte) int64 { return int64(noteRoom(note)) * 4 / pages.Size }
 
 // putNote stores or replaces the note of a record, or removes it if it is nil.
 func (l *recordLog) putNote(key []byte, r format.Record, note []byte) error {
@@ -89,7 +90,7 @@ func (m *Mailbox) Notes(ctx context.Context, after string) iter.Seq2[storage.Not
 		}
 		key, last := format.SequenceKey(sequence), uint64(0)
 		list(ctx, m.store, yield, func(tx *layered.Tx) (e storage.NotedEnvelope, ok bool, err error) {
-			l := m.store.mailLog(tx, m.store.age.Age())
+			l := m.store.mailLog(tx, m.store.file.Age.Age())
 			if last == 0 {
 				last = l.records.Sequence()
 			}
@@ -111,8 +112,8 @@ func (m *Mailbox) Notes(ctx context.Context, after string) iter.Seq2[storage.Not
 func (m *Mailbox) Noted(_ context.Context, id string) (e storage.NotedEnvelope, err error) {
 	sequence, ok := m.store.names.Sequence(noteOwner, id)
 	if ok {
-		err = m.store.view(func(tx *layered.Tx) error {
-			l, key := m.store.mailLog(tx, m.store.age.Age()), format.SequenceKey(sequence)
+		err = m.store.file.View(func(tx *layered.Tx) error {
+			l, key := m.store.mailLog(tx, m.store.file.Age.Age()), format.SequenceKey(sequence)
 			r, found, err := l.record(key)
 			if ok = found && !l.expired(key, r); ok {
 				e, ok = m.noted(&l, key, r)
@@ -318,7 +319,7 @@ func (c *noteChanges) since(version string) (changes []noteChange, now string, o
 // NoteChanges returns what has happened to the notes since a version that it has returned for this open store. It knows
 // the last 1024 changes, and none from before a failed write.
 func (m *Mailbox) NoteChanges(_ context.Context, version string) (storage.NoteChanges, error) {
-	err := m.store.view(func(tx *layered.Tx) error {
+	err := m.store.file.View(func(tx *layered.Tx) error {
 		m.store.noteChanges.publish(tx.Version())
 		return nil
 	})
@@ -326,7 +327,7 @@ func (m *Mailbox) NoteChanges(_ context.Context, version string) (storage.NoteCh
 		return storage.NoteChanges{}, fmt.Errorf("reading the changes to notes: %w", err)
 	}
 	changes, now, ok := m.store.noteChanges.since(version)
-	all := storage.NoteChanges{Version: now, Age: m.store.age.Age(), Complete: ok}
+	all := storage.NoteChanges{Version: now, Age: m.store.file.Age.Age(), Complete: ok}
 	for _, c := range changes {
 		id := m.store.names.ID(noteOwner, c.sequence)
 		if c.removed {

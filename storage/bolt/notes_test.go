@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"go.etcd.io/bbolt"
 
@@ -48,8 +49,7 @@ func TestNotesAndPoliciesAreNotInTheRootPage(t *testing.T) {
 	if err := s.setPolicy(t, "ann", 1, "short"); err != nil {
 		t.Fatal(err)
 	}
-	s.commitOverlay(t)
-	err := s.db.View(func(tx *bbolt.Tx) error {
+	err := s.viewPages(t, func(tx *bbolt.Tx) error {
 		if tx.Bucket(format.OptionalBucket).Root() == 0 {
 			t.Error("the bucket is in the root page")
 		}
@@ -152,29 +152,30 @@ func TestARefusedTaskDoesNotRepeatItsBatch(t *testing.T) {
 }
 
 func testARefusedTaskDoesNotRepeatItsBatch(t *testing.T, o Options) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
-	s.beginOverlay(t)
-	refusals := []error{storage.ErrFull, errExpiredLeft, storage.ErrGone, &storage.RevisionError{}}
-	runs, tasks := 0, make([]*task, 2*len(refusals))
-	for i := range tasks {
-		tasks[i] = &task{ctx: t.Context(), outcome: make(chan error, 1), work: func(x *txn) error {
-			runs++
-			if i%2 == 1 {
-				return fmt.Errorf("refused: %w", refusals[i/2])
+	synctest.Test(t, func(t *testing.T) {
+		s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
+		s.beginOverlay(t)
+		refusals := []error{storage.ErrFull, errExpiredLeft, storage.ErrGone, &storage.RevisionError{}}
+		runs, tasks := 0, make([]func(*txn) error, 2*len(refusals))
+		for i := range tasks {
+			tasks[i] = func(x *txn) error {
+				runs++
+				if i%2 == 1 {
+					return fmt.Errorf("refused: %w", refusals[i/2])
+				}
+				_, err := x.mail.append(newAddition("ann", fmt.Append(nil, "message ", i)))
+				return err
 			}
-			_, err := x.mail.append(newAddition("ann", fmt.Append(nil, "message ", i)))
-			return err
-		}}
-	}
-	s.writer.commitTogether(slices.Clone(tasks), s.writer.failNoSpace)
-	for i, task := range tasks {
-		if err := <-task.outcome; (err == nil) != (i%2 == 0) {
-			t.Errorf("task %d: %v", i, err)
 		}
-	}
-	if runs != len(tasks) {
-		t.Errorf("%d tasks ran %d times", len(tasks), runs)
-	}
+		for i, err := range s.together(t, tasks...) {
+			if (err == nil) != (i%2 == 0) {
+				t.Errorf("task %d: %v", i, err)
+			}
+		}
+		if runs != len(tasks) {
+			t.Errorf("%d tasks ran %d times", len(tasks), runs)
+		}
+	})
 }
 
 // withNote returns a store with one noted envelope, the id of its note, and a task that removes the note.
@@ -211,7 +212,7 @@ func testAChangeToANoteIsListedWhenReadersSeeIt(t *testing.T, o Options) {
 	s, id, remove := withNote(t, o)
 	version := s.changesSince(t, "").Version
 	var unseen, seen storage.NoteChanges
-	err := s.writer.do(t.Context(), &task{work: func(x *txn) error {
+	err := s.do(t.Context(), &task{work: func(x *txn) error {
 		x.tx.OnDurable(func() { seen = s.changesSince(t, version) }) // runs before the store's own function
 		err := remove(x)
 		unseen = s.changesSince(t, version)
@@ -230,7 +231,7 @@ func TestAChangeToANoteThatIsRolledBackIsNotListed(t *testing.T) {
 func testAChangeToANoteThatIsRolledBackIsNotListed(t *testing.T, o Options) {
 	s, _, remove := withNote(t, o)
 	version, failure := s.changesSince(t, "").Version, errors.New("the task fails")
-	if err := s.writer.do(t.Context(), &task{work: func(x *txn) error { return errors.Join(remove(x), failure) }}); !errors.Is(err, failure) {
+	if err := s.do(t.Context(), &task{work: func(x *txn) error { return errors.Join(remove(x), failure) }}); !errors.Is(err, failure) {
 		t.Fatal(err)
 	}
 	if err := s.setPolicy(t, "ann", 1, "another commit"); err != nil {
@@ -247,10 +248,12 @@ func TestTheChangesToNotesAreUnknownAfterAFailedWrite(t *testing.T) {
 }
 
 func testTheChangesToNotesAreUnknownAfterAFailedWrite(t *testing.T, o Options) {
-	s, _, _ := withNote(t, o)
+	s := openFailing(t, filepath.Join(t.TempDir(), "holdmail.db"), o, 1, func(*Store) {})
 	version := s.changesSince(t, "").Version
-	if err := s.writer.run(&task{ctx: t.Context(), alone: s.reopen}); err != nil {
-		t.Fatal(err)
+	if err := s.Probe(t.Context()); !errors.Is(err, storage.ErrReopening) {
+		t.Fatalf("Probe = %v, want %v", err, storage.ErrReopening)
+	}
+	for errors.Is(s.CheckWriting(t.Context()), storage.ErrReopening) {
 	}
 	c := s.changesSince(t, version)
 	if next := s.changesSince(t, c.Version); c.Complete || !next.Complete {

@@ -2,26 +2,22 @@ package bolt
 
 import (
 	"bytes"
-	"context"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.etcd.io/bbolt"
-	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
-	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
-	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/internal/sparsetest"
 )
@@ -190,61 +186,6 @@ func testOpenOfDamagedPages(t *testing.T, o Options) {
 	}
 }
 
-func TestOpenReturnsErrInUse(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "holdmail.db")
-	mustOpen(t, path, smallOptions())
-	if s, err := Open(path, smallOptions()); !errors.Is(err, ErrInUse) {
-		t.Errorf("a second Open = %v, %v; want %v", s, err, ErrInUse)
-	}
-}
-
-func TestAFileThatGrowsDuringTheWaitForItsLockIsWhole(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "holdmail.db")
-	s := mustOpen(t, path, smallOptions())
-	viewed := make(chan error, 1)
-	go func() { viewed <- viewClosed(path, time.Minute, format.CheckHead) }()
-	for range 4 {
-		s.mustAdd(t, make([]byte, 2<<20), "ann")
-	}
-	must(t, s.Close())
-	must(t, <-viewed)
-}
-
-func TestConcurrentCreate(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "holdmail.db")
-	if err := os.WriteFile(path+".new-left", []byte("left by a power cut"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	folder, err := MakeTemporaryFolder(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(folder, "holdmail.db"), []byte("left as well"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	var g sync.WaitGroup
-	for range 4 {
-		g.Go(func() {
-			s, err := Open(path, smallOptions())
-			if err == nil {
-				s.mustAdd(t, []byte("kept"), "ann")
-				err = s.Close()
-			}
-			if err != nil && !errors.Is(err, ErrInUse) {
-				t.Errorf("Open: %v", err)
-			}
-		})
-	}
-	g.Wait()
-	files, err := filepath.Glob(path + "*")
-	if err != nil || len(files) != 1 {
-		t.Errorf("files %v, %v; want only the store", files, err)
-	}
-	if st, err := os.Stat(path); err != nil || st.Mode().Perm() != 0o600 {
-		t.Errorf("the store's mode is %v, %v; want 0600", st.Mode(), err)
-	}
-}
-
 func listIDs(t testing.TB, s *Store, recipient string) (ids []string) {
 	t.Helper()
 	for m, err := range s.Mailbox().List(t.Context(), recipient, "") {
@@ -261,40 +202,24 @@ func TestFailedTaskDoesNotFailItsBatch(t *testing.T) {
 }
 
 func testFailedTaskDoesNotFailItsBatch(t *testing.T, o Options) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
-	s.beginOverlay(t)
-	errTask := errors.New("this task fails")
-	tasks := make([]*task, 5)
-	for i := range tasks {
-		tasks[i] = &task{ctx: t.Context(), outcome: make(chan error, 1), work: func(x *txn) error {
-			if _, err := x.mail.append(newAddition("ann", fmt.Append(nil, "message ", i))); err != nil {
-				return err
-			}
-			if i == 2 {
-				return errTask
-			}
-			return nil
-		}}
-	}
-	s.writer.commitTogether(slices.Clone(tasks), s.writer.failNoSpace)
-	for i, task := range tasks {
-		if err := <-task.outcome; (err == nil) != (i != 2) || err != nil && err != errTask {
-			t.Errorf("task %d: %v", i, err)
+	synctest.Test(t, func(t *testing.T) {
+		s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
+		s.beginOverlay(t)
+		want := []error{nil, nil, errors.New("this task fails"), nil, nil}
+		var works []func(*txn) error
+		for i, outcome := range want {
+			works = append(works, func(x *txn) error {
+				_, err := x.mail.append(newAddition("ann", fmt.Append(nil, "message ", i)))
+				return cmp.Or(err, outcome)
+			})
 		}
-	}
-	if got, err := s.Recount(t.Context()); err != nil || got.Messages != 4 {
-		t.Errorf("the totals are %+v, %v; want 4 messages", got, err)
-	}
-}
-
-// The bound for the pages of an overlay is four times its size, and must not be applied to the log itself.
-func TestANewLogMakesTheFileGrowByItsOwnSize(t *testing.T) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
-	before := s.writer.space.Size()
-	s.beginOverlay(t)
-	if grown := s.writer.space.Size() - before; grown > redo.Size {
-		t.Errorf("the file has grown by %d bytes, want at most %d", grown, redo.Size)
-	}
+		if got := s.together(t, works...); !slices.Equal(got, want) {
+			t.Errorf("got the outcomes %v, want %v", got, want)
+		}
+		if got, err := s.Recount(t.Context()); err != nil || got.Messages != 4 {
+			t.Errorf("the totals are %+v, %v; want 4 messages", got, err)
+		}
+	})
 }
 
 func TestBodyRemovedWhileItIsRead(t *testing.T) {
@@ -332,26 +257,8 @@ func TestNoTransactionIsOpenWhileTheCallerHasAMessage(t *testing.T) {
 			}
 		}
 	}
-	if size := s.writer.space.Size(); size > 8<<20 {
+	if size := s.file.Space().Size(); size > 8<<20 {
 		t.Errorf("the file grew to %d bytes for 1 MiB of mail", size)
-	}
-}
-
-// A task that meets a damaged page fails alone. After a panic of the writer itself all callers get an answer. The
-// store goes on.
-func TestPanicDuringCommit(t *testing.T) { bothWays(t, testPanicDuringCommit) }
-
-func testPanicDuringCommit(t *testing.T, o Options) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
-	s.beginOverlay(t)
-	for want, task := range map[error]*task{
-		storage.ErrDamaged:   {ctx: t.Context(), work: func(*txn) error { panic("damaged page") }},
-		storage.ErrReopening: {}, // without a context, the writer itself panics
-	} {
-		if err := s.writer.run(task); !errors.Is(err, want) {
-			t.Errorf("a panic: %v; want %v", err, want)
-		}
-		s.mustAdd(t, []byte("kept"), "ann")
 	}
 }
 
@@ -412,108 +319,5 @@ func testOpenSaysWhatToDoAboutADamagedFile(t *testing.T, o Options) {
 				}
 			})
 		}
-	}
-}
-
-func TestARefusalSaysWhatToDo(t *testing.T) {
-	for _, tt := range []struct {
-		err  error
-		want string // a part of the text; "" if another try may help
-	}{
-		{&os.PathError{Op: "open", Path: "x", Err: unix.EACCES}, "must own this file and the folder /data"},
-		{&os.PathError{Op: "open", Path: "x", Err: unix.EROFS}, "mounted read-only"},
-		{unix.ENODEV, "local disk"},
-		{format.ErrNewer, "run the newer holdmail"},
-		{ErrInUse, ""},
-		{unix.EMFILE, ""},
-		{context.Canceled, ""},
-	} {
-		err := explainRefusal(t.Context(), "/data/holdmail.db", tt.err)
-		_, refusal := errors.AsType[*Refusal](err)
-		if refusal != (tt.want != "") || !strings.Contains(err.Error(), tt.want) || !errors.Is(err, tt.err) {
-			t.Errorf("%v becomes %v (%T); want %q", tt.err, err, err, tt.want)
-		}
-	}
-}
-
-func TestAStopEndsTheVerification(t *testing.T) {
-	path := newStoreFile(t, false)
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	o := smallOptions()
-	o.Start = ctx
-	if _, err := Open(path, o); !errors.Is(err, context.Canceled) {
-		t.Errorf("Open = %v, want %v", err, context.Canceled)
-	}
-}
-
-func TestALongVerificationLogsItsProgress(t *testing.T) {
-	f, err := os.Open(newStoreFile(t, false))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	var log bytes.Buffer
-	r := &progressReader{file: f, size: 8 * pageBytes, log: slog.New(slog.NewTextHandler(&log, nil))}
-	b := make([]byte, pageBytes)
-	for i := range int64(2) {
-		if _, err := r.ReadAt(b, i*pageBytes); err != nil {
-			t.Fatal(err)
-		}
-		r.logged = r.logged.Add(-progressInterval)
-	}
-	if got := log.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "percent=25") {
-		t.Errorf("the log is %q", got)
-	}
-}
-
-// A large file that was closed in order opens at once, without reading its pages. Only the list of free pages is read,
-// because bbolt overwrites what is in it.
-func TestALargeClosedFileIsTrusted(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "holdmail.db")
-	s := mustOpen(t, path, smallOptions())
-	s.mustAdd(t, []byte("kept"), "ann")
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Truncate(path, trustedBytes+pageBytes); err != nil { // sparse
-		t.Fatal(err)
-	}
-	read := &countingReader{}
-	var err error
-	if read.File, err = os.Open(path); err != nil {
-		t.Fatal(err)
-	}
-	defer read.Close()
-	if err := inspectPages(t.Context(), pages.Open(read, trustedBytes+pageBytes), trustedBytes+pageBytes); err != nil || read.calls > 12 {
-		t.Errorf("inspectPages = %v after reading %d times", err, read.calls)
-	}
-	damage(t, path, func(raw []byte) []byte {
-		for at := 2 * pageBytes; at < 3<<20; at += pageBytes {
-			if raw[at+8] == 0x10 && !isRedoPage(raw, at/pageBytes) {
-				clear(raw[at+16:][:8]) // the first page in the list
-			}
-		}
-		return raw
-	})
-	if err := inspectPages(t.Context(), pages.Open(read, trustedBytes+pageBytes), trustedBytes+pageBytes); !errors.Is(err, storage.ErrDamaged) {
-		t.Errorf("inspectPages of a damaged list of free pages = %v, want %v", err, storage.ErrDamaged)
-	}
-}
-
-type countingReader struct {
-	*os.File
-	calls int
-}
-
-func (c *countingReader) ReadAt(b []byte, at int64) (int, error) {
-	c.calls++
-	return c.File.ReadAt(b, at)
-}
-
-func TestAnOpenStoreSyncsItsCommits(t *testing.T) {
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
-	if got := s.db.NoSync; got {
-		t.Errorf("NoSync = %v, want false: a power cut would lose acknowledged mail", got)
 	}
 }

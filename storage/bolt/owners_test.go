@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/bbolt"
+
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
@@ -13,7 +15,11 @@ import (
 // withKnownOwners calls f in a transaction. The function record reports whether an owner is remembered after a removal.
 func withKnownOwners(t *testing.T, f func(r *knownOwners, record func(name string, from format.Share) bool)) {
 	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
-	err := layered.Update(s.db, func(tx *layered.Tx) error {
+	must(t, s.Close())
+	db, err := bbolt.Open(s.file.Path(), 0o600, boltOptions())
+	must(t, err)
+	defer db.Close()
+	err = layered.Update(db, func(tx *layered.Tx) error {
 		r := &knownOwners{format.TreeOf(tx, format.OwnerBucket), time.Hour, &ownerCounts{}}
 		f(r, func(name string, from format.Share) bool {
 			if err := r.removed(format.OwnerOf(name), from); err != nil {

@@ -33,12 +33,12 @@ func (m *Mailbox) Policies(ctx context.Context, scopes ...storage.PolicyScope) (
 // ReadPolicies is like Policies, and does what read says.
 func (m *Mailbox) ReadPolicies(ctx context.Context, read storage.PolicyRead, scopes ...storage.PolicyScope) ([]storage.PolicyRecord, error) {
 	records := make([]storage.PolicyRecord, len(scopes))
-	if m.store.policies.unused.Load() && !m.store.writer.isClosed() { // this spares each deposit a transaction
+	if m.store.policies.unused.Load() && !m.store.file.IsClosed() { // this spares each deposit a transaction
 		return records, nil
 	}
 	var use policyUse
 	var damage error
-	err := m.store.view(func(tx *layered.Tx) error {
+	err := m.store.file.View(func(tx *layered.Tx) error {
 		var entries []format.Policy
 		entries, damage = m.store.policyEntries(tx, scopes)
 		if err := checkPolicySize(entries, read.MaxBytes); err != nil {
@@ -46,7 +46,7 @@ func (m *Mailbox) ReadPolicies(ctx context.Context, read storage.PolicyRead, sco
 		}
 		for i, p := range entries {
 			records[i] = p.Record()
-			if read.ForMail && p.Revision > 0 && isStale(p, m.store.age.Age()) {
+			if read.ForMail && p.Revision > 0 && isStale(p, m.store.file.Age.Age()) {
 				use.add(format.PolicyKey(scopes[i]), p)
 			}
 		}
@@ -136,7 +136,7 @@ func (m *Mailbox) setPolicy(ctx context.Context, scope storage.PolicyScope, r st
 		return s.putPolicy(t, key, entry)
 	}}
 	var grows bool
-	err := s.view(func(tx *layered.Tx) (err error) {
+	err := s.file.View(func(tx *layered.Tx) (err error) {
 		_, grows, err = planPolicy(tx, key, next, 0)
 		return err
 	})
@@ -145,7 +145,7 @@ func (m *Mailbox) setPolicy(ctx context.Context, scope storage.PolicyScope, r st
 		_, err = s.policyTotals() // the first change counts here, where no other caller waits for it
 	}
 	if err == nil {
-		err = s.writer.do(ctx, set)
+		err = s.do(ctx, set)
 	}
 	if err != nil {
 		return fmt.Errorf("setting a policy: %w", err)

@@ -199,7 +199,7 @@ func (s *Store) policyTotals() (*policyTotals, error) {
 		return last, nil
 	}
 	totals := &policyTotals{}
-	err := s.view(func(tx *layered.Tx) error { return totals.count(tx, s.policies.caps) })
+	err := s.file.View(func(tx *layered.Tx) error { return totals.count(tx, s.policies.caps) })
 	if err == nil {
 		s.policies.committed.CompareAndSwap(last, totals)
 	}
@@ -235,7 +235,7 @@ func (s *Store) recordUse(ctx context.Context, u policyUse) {
 	if len(u.keys) == 0 {
 		return
 	}
-	err := s.writer.do(ctx, &task{bytes: u.bytes, pages: policyPages(u.bytes), work: func(t *txn) error {
+	err := s.do(ctx, &task{bytes: u.bytes, pages: policyPages(u.bytes), work: func(t *txn) error {
 		for _, key := range u.keys {
 			p, _ := format.DecodePolicy(key, format.PoliciesOf(t.tx).Get(key))
 			if p.Revision == 0 || !isStale(p, t.mail.age) { // another caller was faster
@@ -282,7 +282,7 @@ func (t *txn) beginPolicyUse() error {
 // adoptPolicies makes the policies of a holdmail that did not record their use count as used now.
 func (s *Store) adoptPolicies() error {
 	var old bool
-	err := s.view(func(tx *layered.Tx) error {
+	err := s.file.View(func(tx *layered.Tx) error {
 		if tx.Bucket(format.HeadBucket).Get(format.PoliciesSinceKey) == nil {
 			first, _ := format.PoliciesOf(tx).Cursor().Seek(nil)
 			old = first != nil
@@ -293,5 +293,5 @@ func (s *Store) adoptPolicies() error {
 	if err != nil || !old {
 		return err
 	}
-	return s.writer.do(context.Background(), &task{work: (*txn).beginPolicyUse})
+	return s.do(context.Background(), &task{work: (*txn).beginPolicyUse})
 }

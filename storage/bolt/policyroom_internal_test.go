@@ -22,14 +22,14 @@ func TestTheUseOfAPolicyTakesOneCommitADay(t *testing.T) {
 	if err := s.Mailbox().SetPolicy(t.Context(), ann, storage.PolicyRecord{Revision: 1}, storage.Source{}); err != nil {
 		t.Fatal(err)
 	}
-	before := s.writer.commits.Load()
+	before := s.logState(t).commit
 	for range 3 * 24 {
 		c.Advance(time.Hour)
 		if _, err := s.Mailbox().ReadPolicies(t.Context(), storage.PolicyRead{ForMail: true}, ann, storage.PolicyScope{Recipient: "without a policy"}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if got := s.writer.commits.Load() - before; got != 3 {
+	if got := s.logState(t).commit - before; got != 3 {
 		t.Errorf("%d commits in three days, want 3", got)
 	}
 }
@@ -84,7 +84,7 @@ func TestAnEvictionThatIsRolledBackLeavesTheTotalsAndTheCandidates(t *testing.T)
 	setTwo("ann", "bob")
 	c.Advance(100 * 24 * time.Hour)
 	failure := errors.New("a later step fails")
-	err = s.writer.do(t.Context(), &task{work: func(t *txn) error {
+	err = s.do(t.Context(), &task{work: func(t *txn) error {
 		for _, name := range []string{"cid", "dan"} {
 			key, p := format.PolicyKey(storage.PolicyScope{Recipient: name}), format.Policy{Revision: 1, Used: t.mail.age}
 			if _, err := s.makePolicyRoom(t, key, p, false); err != nil {

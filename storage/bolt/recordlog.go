@@ -29,7 +29,8 @@ type recordLog struct {
 	age             time.Duration   // the store's age
 	loaded          format.LogState // the state that the file has
 
-	noneExpired bool // expire has found none, which holds for the rest of the transaction
+	keepsExpired bool // the removal of expired records needs a damaged page
+	noneExpired  bool // expire has found none, which holds for the rest of the transaction
 
 	expiredCopies []expiredCopy // what the transaction has removed after its expiry, if Options.ListExpired is set
 

@@ -14,7 +14,7 @@ import (
 // if anything in the store contradicts them, or if a record of any other kind
 // is damaged. It reads the whole store in one transaction, so it is for tests and repairs.
 func (s *Store) Recount(ctx context.Context) (t storage.Totals, err error) {
-	err = s.view(func(tx *layered.Tx) error {
+	err = s.file.View(func(tx *layered.Tx) error {
 		l := s.mailLog(tx, 0)
 		t, err = l.recount(tx)
 		if err != nil {
@@ -32,7 +32,7 @@ func (s *Store) Recount(ctx context.Context) (t storage.Totals, err error) {
 // recountShares compares the totals of the shares with the mail. They are in memory, so only
 // the writer sees both in the same state.
 func (s *Store) recountShares(ctx context.Context) error {
-	err := s.writer.do(ctx, &task{work: func(t *txn) error {
+	err := s.do(ctx, &task{work: func(t *txn) error {
 		counted, err := countShares(t.tx)
 		if err == nil && !counted.equal(&t.mail.shares.shareTotals) {
 			err = fmt.Errorf("the totals of the shares are wrong: %w", storage.ErrDamaged)

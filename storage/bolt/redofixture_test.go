@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/file"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/overlay"
@@ -76,13 +77,13 @@ func loggedChanges(t *testing.T, s *Store) []func() error {
 func writeRedoFixture(t *testing.T) (crashed string) {
 	t.Helper()
 	o := smallOptions()
-	o.redoBytes = redo.Size
+	o.tuning.RedoBytes = redo.Size
 	s := newFixture(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
 	fillFixture(t, s)
 	s.commitOverlay(t)
 	for i, change := range loggedChanges(t, s) {
 		must(t, change())
-		if n := s.durable.Overlay().Records(); n != i+1 {
+		if n := s.logState(t).records; n != i+1 {
 			t.Fatalf("the log has %d records after %d changes", n, i+1)
 		}
 	}
@@ -107,7 +108,7 @@ func contentWithRedo(t *testing.T, path string) (lines []string) {
 			return nil
 		})
 	}
-	must(t, viewClosed(path, lockTimeout, func(tx *layered.Tx) error { return walk("", tx.Top()) }))
+	must(t, file.ViewClosed(path, file.LockTimeout, func(tx *layered.Tx) error { return walk("", tx.Top()) }))
 	return lines
 }
 
@@ -139,7 +140,7 @@ func TestTheSectorsOfARedoLogAreThoseOfTheFixture(t *testing.T) {
 	path := unpack(t, redoFixtureName(), t.TempDir())
 	raw, err := os.ReadFile(path)
 	must(t, err)
-	must(t, viewClosed(path, lockTimeout, func(tx *layered.Tx) error {
+	must(t, file.ViewClosed(path, file.LockTimeout, func(tx *layered.Tx) error {
 		secret := tx.Bucket(format.HeadBucket).Get(format.SecretKey)
 		named, _ := format.DecodeRedoHead(tx.Bucket(format.HeadBucket).Get(format.RedoKey))
 		place := redo.Place{ID: named.ID, Offset: format.RedoOffset(tx), Bytes: named.Bytes}
@@ -205,7 +206,7 @@ func TestOpenVersion11(t *testing.T) {
 			wantLoggedChanges(t, s)
 			must(t, s.Close())
 			isVersion10 := func(line string) bool { return strings.HasPrefix(line, `holdmail/"schema" = 3130 `) }
-			if lines := content(t, s.path); !slices.ContainsFunc(lines, isVersion10) {
+			if lines := content(t, s.file.Path()); !slices.ContainsFunc(lines, isVersion10) {
 				t.Errorf("after a stop the file has\n%s\nwant version 10", strings.Join(lines, "\n"))
 			}
 		})

@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
+	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
 
 // Register replaces the registered hooks. Once it returns nil the change is on the disk.
@@ -22,7 +23,7 @@ func (h *Hooks) Register(ctx context.Context, hooks []storage.Hook) error {
 	if err != nil {
 		return fmt.Errorf("registering hooks: %w", err)
 	}
-	err = h.store.writer.do(ctx, &task{
+	err = h.store.do(ctx, &task{
 		bytes: len(hooks) * len(storage.Hook{}),
 		pages: registrationPages(len(hooks) + others),
 		work:  func(t *txn) error { return h.register(t, hooks) },
@@ -50,7 +51,7 @@ func (h *Hooks) others(ctx context.Context) (n int, err error) {
 // registrationPages estimates the pages for the given number of hooks. bbolt adds half of its
 // size to each, and one branch for about a hundred leaves.
 func registrationPages(hooks int) int64 {
-	return int64(hooks)*2*int64(len(storage.Hook{})+len(storage.Computer{})+format.SumBytes)/pageBytes + 8
+	return int64(hooks)*2*int64(len(storage.Hook{})+len(storage.Computer{})+format.SumBytes)/pages.Size + 8
 }
 
 // Registered returns the registered hooks, sorted.
@@ -66,7 +67,7 @@ func (h *Hooks) Registered(ctx context.Context) (hooks []storage.Hook, err error
 
 // Registrations returns the registered hooks of all home computers, sorted.
 func (t *Transfer) Registrations(context.Context) (all []storage.Registration, err error) {
-	err = t.store.view(func(tx *layered.Tx) error {
+	err = t.store.file.View(func(tx *layered.Tx) error {
 		all, err = registered(tx)
 		return err
 	})
@@ -162,7 +163,7 @@ func (t *Transfer) AddRegistrations(ctx context.Context, added []storage.Registr
 	if err != nil {
 		return err
 	}
-	return t.store.writer.do(ctx, &task{
+	return t.store.do(ctx, &task{
 		bytes: len(added) * len(storage.Hook{}),
 		pages: registrationPages(len(before) + len(added)),
 		work: func(t *txn) error {

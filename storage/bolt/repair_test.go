@@ -2,28 +2,11 @@ package bolt
 
 import (
 	"errors"
-	"os"
 	"slices"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/holdmail/holdmail/storage"
 )
-
-// failingOpens returns options of a store that can only read its file after the first opens.
-func failingOpens(n int64) Options {
-	o := smallOptions()
-	o.repairPause = time.Millisecond
-	var opens atomic.Int64
-	o.openFile = func(path string, flag int, mode os.FileMode) (*os.File, error) {
-		if opens.Add(1) <= n {
-			flag = os.O_RDONLY // so that every write fails
-		}
-		return os.OpenFile(path, flag, mode)
-	}
-	return o
-}
 
 func TestStoreOpensItsFileAgainAfterAFailedWrite(t *testing.T) {
 	bothWays(t, testStoreOpensItsFileAgainAfterAFailedWrite)

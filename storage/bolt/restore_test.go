@@ -6,8 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/holdmail/holdmail/storage"
@@ -44,7 +42,7 @@ func TestARestoreSaysWhatComesBackAndKeepsTheStore(t *testing.T) {
 	s, ids, backup := backedUp(t)
 	s.mustRemove(t, "ann", ids[:1])
 	newer := s.mustAdd(t, []byte("newer"), "ann")
-	path := s.db.Path()
+	path := s.file.Path()
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -119,8 +117,8 @@ func TestPrepareRestoreRefuses(t *testing.T) {
 		name, backup, path string
 		want               error // nil for any
 	}{
-		{"while the relay runs", backup, s.db.Path(), ErrInUse},
-		{"the file of a running relay as a backup", s.db.Path(), store, ErrInUse},
+		{"while the relay runs", backup, s.file.Path(), ErrInUse},
+		{"the file of a running relay as a backup", s.file.Path(), store, ErrInUse},
 		{"a truncated backup", write(raw[:len(raw)/2]), store, nil},
 		{"a damaged message", write(damaged), store, storage.ErrDamaged},
 		{"another file", write([]byte("hello")), store, nil},
@@ -143,7 +141,7 @@ func TestPrepareRestoreRefuses(t *testing.T) {
 
 func TestADamagedStoreCanBeReplaced(t *testing.T) {
 	s, _, backup := backedUp(t)
-	path := s.db.Path()
+	path := s.file.Path()
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -185,55 +183,14 @@ func TestARestoreNeverReplacesAStoreThatIsNotOpenYet(t *testing.T) {
 	}
 }
 
-// A relay that starts during a restore may have opened the old file before it was replaced.
-func TestOpenNeverUsesAFileThatWasReplacedMeanwhile(t *testing.T) {
-	path := newStoreFile(t, true)
-	present, err := openClosed(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	o := smallOptions()
-	o.openFile = func(name string, flag int, mode os.FileMode) (*os.File, error) {
-		f, err := os.OpenFile(name, flag, mode)
-		replaceStore(t, path)
-		if err := syscall.Flock(int(present.Fd()), syscall.LOCK_UN); err != nil {
-			t.Error(err)
-		}
-		return f, err
-	}
-	if s, err := Open(path, o); !errors.Is(err, errReplaced) {
-		t.Errorf("Open = %v, %v; want %v", s, err, errReplaced)
-	}
-}
-
-func replaceStore(t *testing.T, path string) {
-	t.Helper()
-	if err := os.Rename(newStoreFile(t, true), path); err != nil {
-		t.Error(err)
-	}
-}
-
 func TestAFailedReplaceLeavesTheStore(t *testing.T) {
 	_, _, backup := backedUp(t)
 	path := newStoreFile(t, true)
 	before, r := content(t, path), mustPrepare(t, backup, path)
-	must(t, os.Remove(r.prepared))
+	must(t, os.Remove(r.copy.Path()))
 	_, err := r.Replace()
 	must(t, r.Close())
 	if !errors.Is(err, os.ErrNotExist) || !slices.Equal(content(t, path), before) {
 		t.Errorf("Replace = %v, want %v and the same store", err, os.ErrNotExist)
-	}
-}
-
-func TestAStoreThatCannotBeKeptIsNotReplaced(t *testing.T) {
-	_, _, backup := backedUp(t)
-	path := newStoreFile(t, true)
-	before, r := content(t, path), mustPrepare(t, backup, path)
-	r.path = filepath.Join(filepath.Dir(path), strings.Repeat("a", 250)) // its second name is too long
-	must(t, os.Rename(path, r.path))
-	_, err := r.Replace()
-	must(t, r.Close())
-	if err == nil || !slices.Equal(content(t, r.path), before) {
-		t.Errorf("Replace = %v, want an error and the same store", err)
 	}
 }

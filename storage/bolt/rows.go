@@ -39,7 +39,7 @@ func (r *Rows) damaged(key []byte, err error) {
 
 // Get implements storage.Rows.
 func (r *Rows) Get(_ context.Context, key string) (value []byte, err error) {
-	err = r.store.view(func(tx *layered.Tx) error {
+	err = r.store.file.View(func(tx *layered.Tx) error {
 		found, err := r.value(format.RowsOf(tx), key)
 		value = bytes.Clone(found)
 		return err
@@ -52,9 +52,9 @@ func (r *Rows) Get(_ context.Context, key string) (value []byte, err error) {
 
 // Range implements storage.Rows. If a page is damaged, it goes on behind it.
 func (r *Rows) Range(ctx context.Context, from, to string, limit int) (found []storage.Row, err error) {
-	err = r.store.view(func(tx *layered.Tx) error {
+	err = r.store.file.View(func(tx *layered.Tx) error {
 		rows := format.RowsOf(tx)
-		for at := []byte(from); at != nil && string(at) < to; at = r.store.keyBehind(rows, at) {
+		for at := []byte(from); at != nil && string(at) < to; at = r.store.file.KeyBehind(rows, at) {
 			err := guard.Do(func() error {
 				c := rows.Cursor()
 				for k, b := c.Seek(at); k != nil && string(k) < to && len(found) < limit; k, b = c.Next() {
@@ -98,7 +98,7 @@ func (r *Rows) Change(ctx context.Context, c storage.RowChange) error {
 		}
 		change.pages = depositPages(change.bytes, 1) + rowPages*int64(len(c.Set)+len(c.Count))
 	}
-	if err := r.store.writer.do(ctx, change); err != nil {
+	if err := r.store.do(ctx, change); err != nil {
 		return fmt.Errorf("changing rows: %w", err)
 	}
 	return nil
@@ -156,7 +156,7 @@ func (r *Rows) counted(rows tree, counts []storage.Count) ([]storage.Row, error)
 
 // Age implements storage.Rows.
 func (r *Rows) Age(_ context.Context, _ bool) (time.Duration, error) {
-	return r.store.age.Age(), nil
+	return r.store.file.Age.Age(), nil
 }
 
 // SourceName implements storage.Rows.

@@ -13,10 +13,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"go.etcd.io/bbolt"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
@@ -265,27 +268,23 @@ func testRandomDamage(t *testing.T, o Options) {
 }
 
 // openCopy opens a store in memory whose file has this content. It does not verify the file.
-func openCopy(raw []byte) (*Store, error) { return openCopyWith(raw, smallOptions()) }
-
-func openCopyWith(raw []byte, o Options) (*Store, error) {
-	f, err := createInMemory()
-	if err != nil {
-		return nil, err
-	}
-	if _, err := f.Write(raw); err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	s, err := openFile(fmt.Sprint("/proc/self/fd/", f.Fd()), o)
+func openCopy(t *testing.T, raw []byte, o Options) (*Store, error) {
+	fd, err := unix.MemfdCreate("copy", unix.MFD_CLOEXEC)
+	must(t, err)
+	f := os.NewFile(uintptr(fd), "copy")
+	_, err = f.Write(raw)
+	must(t, err)
+	s, err := openVerified(fmt.Sprint("/proc/self/fd/", fd), o)
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	s.memory = f
+	s.closeOnce = sync.OnceValue(func() error { return errors.Join(s.close(), f.Close()) })
 	return s, nil
 }
 
 func mustOpenCopy(t *testing.T, raw []byte) *Store {
 	t.Helper()
-	s, err := openCopy(raw)
+	s, err := openCopy(t, raw, smallOptions())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -304,15 +303,15 @@ func testRandomDamageOfARunningStore(t *testing.T, o Options) {
 	older := changed(t, raw)
 	for _, seed := range damageSeeds() {
 		random := rand.New(rand.NewPCG(seed, 17))
-		s, err := openCopyWith(raw, o)
+		s, err := openCopy(t, raw, o)
 		must(t, err)
 		s.beginOverlay(t)
-		now, err := os.ReadFile(s.path)
+		now, err := os.ReadFile(s.file.Path())
 		if err != nil {
 			t.Fatal(err)
 		}
 		bad := corrupt(random, bytes.Clone(now), older)
-		if _, err := s.writer.space.File().WriteAt(bad[2*pageBytes:], 2*pageBytes); err != nil {
+		if _, err := s.file.Space().File().WriteAt(bad[2*pageBytes:], 2*pageBytes); err != nil {
 			t.Fatal(err)
 		}
 		useDamaged(t, s, seed, letters)
@@ -322,8 +321,7 @@ func testRandomDamageOfARunningStore(t *testing.T, o Options) {
 // pagesInUse returns the branches and leaves that are not free.
 func pagesInUse(t *testing.T, s *Store) (ids []int) {
 	t.Helper()
-	s.commitOverlay(t)
-	err := s.db.View(func(tx *bbolt.Tx) error {
+	err := s.viewPages(t, func(tx *bbolt.Tx) error {
 		for id := 2; ; id++ {
 			p, err := tx.Page(id)
 			if p == nil || err != nil {
@@ -358,7 +356,7 @@ func TestPagesInAWrongPlaceCostOnlyWhatWasThere(t *testing.T) {
 		page := bytes.Clone(raw[other*pageBytes:][:pageBytes])
 		binary.LittleEndian.PutUint64(page, uint64(place)) // bbolt compares the number
 		s := mustOpenCopy(t, raw)
-		if _, err := s.writer.space.File().WriteAt(page, int64(place)*pageBytes); err != nil {
+		if _, err := s.file.Space().File().WriteAt(page, int64(place)*pageBytes); err != nil {
 			t.Fatal(err)
 		}
 		if found, err := s.CheckAll(t.Context(), noProgress); len(found.Damaged) == 0 && err == nil && place != other {
@@ -367,7 +365,7 @@ func TestPagesInAWrongPlaceCostOnlyWhatWasThere(t *testing.T) {
 		useDamaged(t, s, seed, letters)
 		bad := bytes.Clone(raw)
 		copy(bad[place*pageBytes:], page)
-		if s, err := openCopy(bad); err == nil { // this is how Open treats a large file that was closed in order
+		if s, err := openCopy(t, bad, smallOptions()); err == nil { // this is how Open treats a large file that was closed in order
 			useDamaged(t, s, seed, letters)
 		}
 	}
@@ -449,7 +447,7 @@ func tryDamaged(t *testing.T, seed uint64, path string, letters map[string][]byt
 	}
 	to := path + "-salvaged"
 	if _, err := Salvage(t.Context(), path, to, smallOptions(), func(string) {}); err != nil {
-		if !strings.Contains(err.Error(), "looks like a holdmail store") && !errors.Is(err, errEmpty) {
+		if !strings.Contains(err.Error(), "looks like a holdmail store") && !strings.Contains(err.Error(), "the file is empty") {
 			t.Errorf("seed %d: %v", seed, err)
 		}
 		return

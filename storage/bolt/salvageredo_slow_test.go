@@ -59,10 +59,10 @@ func TestSalvageFindsRecordsWithoutAnyHeadAndCallsThemUnverified(t *testing.T) {
 func TestSalvageIgnoresTheRemainsOfEarlierLogs(t *testing.T) {
 	skipSyncs(t)
 	w := newShortLog(t)
-	log := w.redo.writer.Place
+	log := w.logState(t).place
 	remains := w.crash()[log.Offset:][:log.Bytes]
 	must(t, w.Close())
-	w.Store = mustOpen(t, w.path, w.options)
+	w.Store = mustOpen(t, w.file.Path(), w.options)
 	w.do(w.remove("first", "ann"), w.remove("second", "bob"), w.add("fourth", 100, "ann"))
 	crashed := w.crash()
 	must(t, w.Close())
@@ -85,7 +85,7 @@ func TestSalvageIgnoresABodyThatImitatesALog(t *testing.T) {
 	w := newShortLog(t)
 	b, later := overlay.Begin(nil), mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), w.options)
 	b.Put(overlay.Path{format.OptionalBucket, format.RowBucket}, []byte("x7"), format.EncodeRow([]byte("x7"), []byte("imitated")))
-	b.Put(overlay.Path{format.HeadBucket}, format.ClockKey, append([]byte{0, 0, 0, 1}, later.age.Save()[4:]...))
+	b.Put(overlay.Path{format.HeadBucket}, format.ClockKey, append([]byte{0, 0, 0, 1}, later.file.Age.Save()[4:]...))
 	writer, imitation := redo.New([]byte("another secret"), 2*redo.BlockBytes)
 	must(t, writer.Append(bytesAt(imitation), 1<<40, b.Record()))
 	deposit := func(padding int) (offset int) {
@@ -124,7 +124,7 @@ func TestSalvageFindsTheLogBehindManyImitations(t *testing.T) {
 		}
 	}
 	found, err := redo.Find(t.Context(), bytes.NewReader(raw), int64(len(raw)))
-	if must(t, err); slices.Contains(found, w.redo.writer.Place) {
+	if must(t, err); slices.Contains(found, w.logState(t).place) {
 		t.Fatalf("the log is among the first %d that the file seems to have", len(found))
 	}
 	for name, isDamaged := range map[string]bool{"a whole head": false, "damaged heads": true} {
@@ -144,8 +144,8 @@ func TestSalvageFromAnEarlierRootLosesNothingInSilence(t *testing.T) {
 	w := newWorkload(t, 5)
 	earlier := w.crash()
 	for i, change := range w.everyChange() {
-		before, commit := w.crash(), w.writer.committed
-		if w.do(change); w.writer.committed != commit {
+		before, commit := w.crash(), w.logState(t).commit
+		if w.do(change); w.logState(t).commit != commit {
 			earlier = before
 		}
 		if i%sized(3, 1) != 0 {
@@ -169,7 +169,7 @@ func TestSalvageFromAnEarlierRootLosesNothingInSilence(t *testing.T) {
 					t.Errorf("%s: %s is %q, want %q; the losses are %q", name, key, got[key], value, lost)
 				}
 			}
-			if err := Inspect(t.Context(), path); err == nil && w.durable.Overlay() != nil {
+			if err := Inspect(t.Context(), path); err == nil && w.logState(t).records > 0 {
 				servedBy(t, mustOpen(t, path, w.options)).want(t, "Open with "+name, w.now())
 			}
 		}
@@ -177,7 +177,7 @@ func TestSalvageFromAnEarlierRootLosesNothingInSilence(t *testing.T) {
 }
 
 func (w *workload) rootPage() (id int) {
-	must(w.t, w.view(func(tx *layered.Tx) error {
+	must(w.t, w.file.View(func(tx *layered.Tx) error {
 		id = int(tx.Top().Root())
 		return nil
 	}))

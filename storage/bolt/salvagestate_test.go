@@ -18,7 +18,7 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
-	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
+	"github.com/holdmail/holdmail/storage/bolt/internal/salvage"
 	"github.com/holdmail/holdmail/storage/clock"
 )
 
@@ -55,6 +55,10 @@ func liveHistory(t *testing.T, o Options, seed uint64) (all []moment) {
 	o.Clock = now
 	path := t.TempDir() + "/holdmail.db"
 	s := mustOpen(t, path, o)
+	size := 1 << 20
+	if o.isLogged() {
+		size += 512 << 10 // the log
+	}
 	mail, waiting, pool := map[string][]byte{}, []string{}, pagePool{}
 	for i := range 40 {
 		if i%3 == 0 {
@@ -73,7 +77,7 @@ func liveHistory(t *testing.T, o Options, seed uint64) (all []moment) {
 			mail[id], waiting = body, append(waiting, id)
 		}
 		s.awaitWriter(t)
-		all = append(all, moment{pool.read(t, path, 1<<20+max(s.opts.redoBytes, 0)), maps.Clone(mail)})
+		all = append(all, moment{pool.read(t, path, size), maps.Clone(mail)})
 	}
 	return all
 }
@@ -139,7 +143,7 @@ func testACopyOfAStoreInUseIsDamagedAndSalvageHelps(t *testing.T, o Options) {
 						if !errors.Is(err, storage.ErrDamaged) || !strings.Contains(err.Error(), `with "holdmail salvage"`) {
 							t.Errorf("%s: Open = %v, want damage and salvage", what, err)
 						}
-					} else if n := lacking(t, s, during); s.Close() != nil || n > 0 && s.damages.count() == 0 && !tt.earlier {
+					} else if n := lacking(t, s, during); s.Close() != nil || n > 0 && s.file.Damages.Count() == 0 && !tt.earlier {
 						t.Errorf("%s: the store lacks %d messages, and reports no damage", what, n)
 					}
 					path, reported := writeStore(t, file), false
@@ -169,7 +173,7 @@ func TestSalvageOfACopyUsesTheRecordsOfAnEarlierCommit(t *testing.T) {
 			w.do(w.remove("freed", "ann"), w.setRow("x1", "a later record overwrites this one"))
 			w.do(w.add("small", 300, "ann"), w.add("large", 5000, "ann"), w.add("shared", 300, "ann", "bob"), w.add("removed", 300, "cid"))
 			w.do(w.remove("removed", "cid"), func() error { _, err := w.deliver(t, labelled("webhook", 3000), "hook"); return err })
-			confirmed, front := w.now(), w.crash()[:w.redo.writer.Offset]
+			confirmed, front := w.now(), w.crash()[:w.logState(t).place.Offset]
 			w.do(w.add("photo", 30_000, "bob"))
 			if withLate {
 				w.do(w.add("late", 100, "bob"))
@@ -187,16 +191,6 @@ func TestSalvageOfACopyUsesTheRecordsOfAnEarlierCommit(t *testing.T) {
 				t.Errorf("message %s is back, although the log has its removal", id)
 			}
 		})
-	}
-}
-
-// Otherwise salvage would search the free pages of a whole file, and bring back what was removed.
-func TestSalvageTrustsAWholeStore(t *testing.T) {
-	file := newEveryKind(t, 3)
-	s := newSalvager(t.Context(), bytes.NewReader(file), int64(len(file)), everyKindOptions(), func(lost string) { t.Error("lost:", lost) })
-	must(t, s.findRoot())
-	if !s.isWholeState(s.root) {
-		t.Error("the last state does not count as whole")
 	}
 }
 
@@ -239,14 +233,10 @@ func testSalvageGoesOnWithoutAFirstPageThatTheDiskCannotRead(t *testing.T, o Opt
 	all := liveHistory(t, o, 1)
 	last, to := all[len(all)-1:], t.TempDir()+"/new.db"
 	file := last[0].file()
-	s := newSalvager(t.Context(), badStart{bytes.NewReader(file)}, int64(len(file)), smallOptions(), func(string) {})
-	must(t, s.findRoot())
-	logs, err := redo.Find(t.Context(), s.old, s.size)
+	found, err := salvage.New(t.Context(), badStart{bytes.NewReader(file)}, int64(len(file)), smallOptions().ofSalvage(func(string) {}))
 	must(t, err)
-	s.logs = logs
-	s.findHead()
-	s.addRedo()
-	must(t, s.create(to, smallOptions()))
+	_, err = rebuild(t.Context(), found, to, smallOptions())
+	must(t, err)
 	if n := lacking(t, mustOpen(t, to, smallOptions()), last); n > 0 {
 		t.Errorf("the salvaged store lacks %d messages, want none", n)
 	}
@@ -256,7 +246,7 @@ func TestACopyOrACompactionOfAStoreInUseGivesTheVerdict(t *testing.T) {
 	path := newStoreFile(t, true)
 	s := mustOpen(t, path, smallOptions())
 	var root int
-	must(t, s.view(func(tx *layered.Tx) error { root = int(tx.Bucket(format.LogBucket).Root()); return nil }))
+	must(t, s.file.View(func(tx *layered.Tx) error { root = int(tx.Bucket(format.LogBucket).Root()); return nil }))
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	must(t, err)
 	defer f.Close()
@@ -269,5 +259,9 @@ func TestACopyOrACompactionOfAStoreInUseGivesTheVerdict(t *testing.T) {
 			t.Errorf("got %v, want the verdict that the store is damaged", err)
 		}
 	}
-	must(t, isFileAt(f, path))
+	before, errBefore := f.Stat()
+	now, errNow := os.Stat(path)
+	if must(t, errors.Join(errBefore, errNow)); !os.SameFile(before, now) {
+		t.Error("the file is replaced")
+	}
 }

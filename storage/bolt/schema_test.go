@@ -87,6 +87,11 @@ func changeStore(t *testing.T, raw []byte, change func(*bbolt.Tx) error) []byte 
 	return raw
 }
 
+// updateHead changes a closed file, and keeps the checksum of its head right.
+func updateHead(db *bbolt.DB, change func(*layered.Tx) error) error {
+	return layered.Update(db, func(tx *layered.Tx) error { return format.ChangeHead(tx, change) })
+}
+
 // firstValue returns the first entry of a bucket that is a value, which may be in a bucket in it.
 func firstValue(b *bbolt.Bucket) (in *bbolt.Bucket, key, value []byte) {
 	key, value = b.Cursor().First()
@@ -128,13 +133,10 @@ func zeroRoot(t *testing.T, raw []byte, path format.Path) []byte {
 // verifyFile does what holdmail check does with a file. A file that is refused as damaged has that as its damage.
 func verifyFile(t *testing.T, raw []byte) Checked {
 	t.Helper()
-	s, err := Open(writeStore(t, raw), everyKindOptions())
+	found, err := CheckFile(t.Context(), writeStore(t, raw), everyKindOptions())
 	if errors.Is(err, storage.ErrDamaged) {
 		return Checked{Damaged: []string{err.Error()}}
 	}
-	must(t, err)
-	defer s.Close()
-	found, err := s.Verify(t.Context(), func(int64) {})
 	must(t, err)
 	return found
 }
@@ -186,7 +188,7 @@ func TestSalvageNamesWhatAChangedBitInAPageCosts(t *testing.T) {
 	whole := verifyFile(t, raw)
 	s := mustOpenCopy(t, changeStore(t, raw, func(tx *bbolt.Tx) error { return tx.DeleteBucket(format.ChallengeBucket) }))
 	defer s.Close()
-	raw, err := os.ReadFile(s.path)
+	raw, err := os.ReadFile(s.file.Path())
 	must(t, err)
 	used := pagesInUse(t, s)
 	for _, seed := range damageSeeds() {
@@ -208,8 +210,8 @@ func TestCheckFindsAPageOfAnyKindThatIsLostLater(t *testing.T) {
 			continue
 		}
 		s := mustOpen(t, writeStore(t, raw), everyKindOptions())
-		must(t, s.view(func(tx *layered.Tx) error {
-			_, err := s.writer.space.File().WriteAt(make([]byte, pageBytes), int64(k.Path.Find(tx).Root())*pageBytes)
+		must(t, s.file.View(func(tx *layered.Tx) error {
+			_, err := s.file.Space().File().WriteAt(make([]byte, pageBytes), int64(k.Path.Find(tx).Root())*pageBytes)
 			return err
 		}))
 		if _, damaged := mustCheck(t, s); len(damaged) == 0 {

@@ -19,7 +19,7 @@ import (
 // streaming returns options for a store that streams its copies, as a large one does on a 32-bit board.
 func streaming() Options {
 	o := everyKindOptions()
-	o.maxMappedCopy = 1
+	o.tuning.MaxMappedCopy = 1
 	return o
 }
 
@@ -64,20 +64,10 @@ func TestAStreamedCopyEqualsAnother(t *testing.T) {
 
 func TestAStreamedCopyLeavesTheDiskFloorFree(t *testing.T) {
 	s := mustOpen(t, writeStore(t, newEveryKind(t, 1)), streaming())
-	s.writer.space.Floor = 1 << 60
+	s.file.Space().Floor = 1 << 60
 	if _, err := s.Copy(t.Context(), func(int64) {}); !errors.Is(err, storage.ErrDiskFull) {
 		t.Errorf("Copy = %v, want %v", err, storage.ErrDiskFull)
 	}
-}
-
-func TestAStoreWhoseCopyCannotBeMappedIsNotCompacted(t *testing.T) {
-	path := writeStore(t, newLargeAndSmall(t))
-	s := mustOpen(t, path, streaming())
-	if _, err := s.Compact(t.Context()); !errors.Is(err, errUnmappable) {
-		t.Errorf("Compact = %v, want %v", err, errUnmappable)
-	}
-	wantOnly(t, path)
-	s.mustAdd(t, []byte("new"), "ann")
 }
 
 func TestAStreamedCopySurvivesTheLossOfItsRoot(t *testing.T) {

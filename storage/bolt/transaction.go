@@ -6,64 +6,79 @@ import (
 	"slices"
 	"time"
 
-	berrors "go.etcd.io/bbolt/errors"
-
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/file"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
-	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
-	"github.com/holdmail/holdmail/storage/internal/age"
 )
 
-// txn is one write transaction. Only the writer uses it.
+// task is a file.Task whose work gets the tables. It may run twice, and what it writes before a refusal is committed.
+type task struct {
+	work          func(*txn) error
+	bytes         int
+	pages         int64
+	isBookkeeping bool
+}
+
+// do commits a task: see file.File.Do.
+func (s *Store) do(ctx context.Context, t *task) error {
+	run := func(_ *layered.Tx, w file.Work) error { return t.work(w.(*txn)) }
+	return s.file.Do(ctx, file.Task{Run: run, Bytes: t.bytes, Pages: t.pages, IsBookkeeping: t.isBookkeeping})
+}
+
+// tables implements file.Tables.
+type tables struct{ store *Store }
+
+// Begin implements file.Tables. The store gets the new totals of the shares when the transaction is durable.
+func (ts tables) Begin(tx *layered.Tx, upkeep bool) (file.Work, error) {
+	s := ts.store
+	age, now := s.file.Age.Now()
+	t := &txn{tx: tx, mail: s.mailLog(tx, age), hooks: s.hookLog(tx, age), now: now, counted: s.counted}
+	t.mail.keepsExpired, t.hooks.keepsExpired = !upkeep, !upkeep
+	s.counted = nil // End puts them back
+	if t.counted == nil {
+		t.counted = &counts{mailboxes: mailboxShares{}}
+	}
+	t.mail.shares = &shareLedger{
+		shareTotals: *s.shares.Load(), counted: t.counted.mailboxes, limits: s.opts.Shares,
+		known: knownOwners{format.TreeOf(tx, format.OwnerBucket), age, &t.counted.owners},
+	}
+	shares := &t.mail.shares.shareTotals
+	tx.OnDurable(func() { s.shares.Store(shares) })
+	return t, errors.Join(t.mail.loadState(tx), t.hooks.loadState(tx))
+}
+
+// IsRefusal implements file.Tables. A task that returns such an error must have written nothing that may not stay.
+func (tables) IsRefusal(err error) bool {
+	_, revision := errors.AsType[*storage.RevisionError](err)
+	return revision || errors.Is(err, storage.ErrFull) || errors.Is(err, storage.ErrGone) || errors.Is(err, storage.ErrChanged)
+}
+
+// withRollback returns an error with the text of err that is no refusal, for a task that has already written something.
+func withRollback(err error) error { return errors.New(err.Error()) }
+
+// Reload implements file.Tables. Live challenges and reserved delivery ids stay valid.
+func (ts tables) Reload(tx *layered.Tx) {
+	s := ts.store
+	s.loadShares(tx)
+	s.counted = nil
+	s.policies.forget()
+	s.noteChanges.forget()
+}
+
+// txn is the tables in one write transaction. It implements file.Work.
 type txn struct {
 	tx          *layered.Tx
 	mail, hooks recordLog
 	now         time.Time // the best known wall-clock time
 	expired     bool      // expireOnce was called
-	headWhole   bool      // the head matched its checksum when t began
-	forced      bool      // commitAnyway was called
-	keepCounted func()    // is called if the store is as t has left it
-}
-
-// newTxn begins the work of a transaction.
-func newTxn(tx *layered.Tx, s *Store) (*txn, error) {
-	age, now := s.age.Now()
-	t := &txn{tx: tx, mail: s.mailLog(tx, age), hooks: s.hookLog(tx, age), now: now, headWhole: format.CheckHead(tx) == nil}
-	t.loadShares(s, age)
-	return t, errors.Join(t.mail.loadState(tx), t.hooks.loadState(tx))
+	counted     *counts
 }
 
 // counts are what transactions have counted for those that follow. A transaction that fails drops them.
 type counts struct {
 	mailboxes mailboxShares
 	owners    ownerCounts
-}
-
-// loadShares prepares what the shares need. The store gets the new totals when t is committed.
-func (t *txn) loadShares(s *Store, age time.Duration) {
-	counted := s.counted
-	if counted == nil {
-		counted = &counts{mailboxes: mailboxShares{}}
-	}
-	ledger := &shareLedger{
-		shareTotals: *s.shares.Load(), counted: counted.mailboxes, limits: s.opts.Shares,
-		known: knownOwners{format.TreeOf(t.tx, format.OwnerBucket), age, &counted.owners},
-	}
-	s.counted = nil // keepCounted puts it back
-	t.keepCounted = func() { s.counted = counted }
-	t.tx.OnDurable(func() {
-		s.shares.Store(&ledger.shareTotals)
-		t.keepCounted()
-	})
-	t.mail.shares = ledger
-}
-
-// commitAnyway is a task that makes bbolt commit, even if nothing has changed.
-func (s *Store) commitAnyway(t *txn) error {
-	t.forced = true
-	t.tx.NeedCommit()
-	return t.tx.Bucket(format.HeadBucket).Put(format.ClockKey, s.age.Save())
 }
 
 // expire removes expired mail and deliveries until it has removed enough copies or
@@ -87,16 +102,27 @@ func (t *txn) expireOnce() error {
 	return err
 }
 
-// finish writes what every commit contains.
-func (t *txn) finish(a *age.Clock) error {
+// MakeRoom implements file.Work.
+func (t *txn) MakeRoom() (freed bool, err error) {
+	removed, err := t.expire(maxAcknowledged)
+	return removed > 0, err
+}
+
+// Finish implements file.Work.
+func (t *txn) Finish() error {
 	if err := t.writeExpiredCopies(); err != nil {
 		return err
 	}
-	err := errors.Join(t.mail.saveState(t.tx), t.hooks.saveState(t.tx), t.tx.Bucket(format.HeadBucket).Put(format.ClockKey, a.Save()))
-	if err != nil || !t.headWhole { // a damaged head keeps its wrong checksum
-		return err
+	return errors.Join(t.mail.saveState(t.tx), t.hooks.saveState(t.tx))
+}
+
+// End implements file.Work.
+func (t *txn) End(isKept bool) {
+	s := t.mail.store
+	s.noteChanges.rollback()
+	if isKept {
+		s.counted = t.counted
 	}
-	return format.SumHead(t.tx)
 }
 
 // acknowledgeMail removes the owner's copy of an envelope, and remembers that the person
@@ -122,7 +148,7 @@ const maxAcknowledged = 64
 func (s *Store) acknowledge(ctx context.Context, keys [][]byte, remove func(*txn, []byte) (bool, error)) (removed int, err error) {
 	for some := range slices.Chunk(keys, maxAcknowledged) {
 		n := 0
-		err := s.writer.do(ctx, &task{work: func(t *txn) error {
+		err := s.do(ctx, &task{work: func(t *txn) error {
 			n = 0 // the writer may run a task again
 			for _, key := range some {
 				ok, err := remove(t, key)
@@ -141,33 +167,6 @@ func (s *Store) acknowledge(ctx context.Context, keys [][]byte, remove func(*txn
 		removed += n
 	}
 	return removed, nil
-}
-
-// view calls fn in a read transaction. What fn reads is valid only until it returns. fn must not
-// call view, because replaceFile may be waiting for fn to return. If the file is being opened again after
-// a failed write, view waits for a moment.
-func (s *Store) view(fn func(*layered.Tx) error) error {
-	if s.writer.isClosed() {
-		return storage.ErrClosed
-	}
-	err := s.viewNow(fn)
-	if errors.Is(err, berrors.ErrDatabaseNotOpen) {
-		s.writer.awaitAttempt()
-		err = s.viewNow(fn)
-	}
-	if errors.Is(err, berrors.ErrDatabaseNotOpen) {
-		return s.errNotOpen()
-	}
-	return err
-}
-
-func (s *Store) viewNow(fn func(*layered.Tx) error) error {
-	s.replacing.RLock()
-	defer s.replacing.RUnlock()
-	return guard.Do(func() error {
-		s.first.Touch()
-		return s.durable.View(s.db, fn)
-	})
 }
 
 // tree is a bucket whose pages are checked before bbolt uses them.

@@ -32,7 +32,7 @@ func (t *Transfer) Copy(ctx context.Context, from storage.Origin, envelopes []st
 		all.bytes += len(e.Content) + len(e.Note)
 		all.pages += depositPages(len(e.Content), len(e.Copies)) + notePages(e.Note) + 1
 	}
-	if err := t.store.writer.do(ctx, all); err != nil {
+	if err := t.store.do(ctx, all); err != nil {
 		return fmt.Errorf("copying mail: %w", err)
 	}
 	return nil
@@ -111,7 +111,7 @@ func (t *Transfer) copied(tx *layered.Tx, position, mark []byte) (storage.Copied
 	if err != nil {
 		return e, err
 	}
-	l := t.store.mailLog(tx, t.store.age.Age())
+	l := t.store.mailLog(tx, t.store.file.Age.Age())
 	r, ok, err := l.record(key)
 	if !ok || l.expired(key, r) {
 		return e, err
@@ -125,7 +125,7 @@ func (t *Transfer) copied(tx *layered.Tx, position, mark []byte) (storage.Copied
 // changed there. It changes nothing after BeginRemoval, because then the other store loses its mail.
 func (t *Transfer) Update(ctx context.Context, from storage.Origin, envelopes []storage.KeptEnvelope) error {
 	for some := range slices.Chunk(envelopes, maxAcknowledged) {
-		err := t.store.writer.do(ctx, &task{work: func(t *txn) error {
+		err := t.store.do(ctx, &task{work: func(t *txn) error {
 			copied := copiedFrom(t.tx, from)
 			if !copied.Exists() || copied.Get(format.RemovingKey) != nil {
 				return nil
@@ -191,7 +191,7 @@ func (t *Transfer) EndRemoval(ctx context.Context, from storage.Origin) error {
 
 // change calls fn if there is a bucket of the origin.
 func (t *Transfer) change(ctx context.Context, from storage.Origin, fn func(all tree) error) error {
-	return t.store.writer.do(ctx, &task{work: func(t *txn) error {
+	return t.store.do(ctx, &task{work: func(t *txn) error {
 		if !copiedFrom(t.tx, from).Exists() {
 			return nil
 		}
@@ -202,9 +202,9 @@ func (t *Transfer) change(ctx context.Context, from storage.Origin, fn func(all 
 // forgetCopied deletes the bucket copied when all mail in it has expired. After a failure, the next call tries again.
 func (s *Store) forgetCopied(ctx context.Context) {
 	var forget bool
-	err := s.view(func(tx *layered.Tx) error { forget = s.copiedHasExpired(tx); return nil })
+	err := s.file.View(func(tx *layered.Tx) error { forget = s.copiedHasExpired(tx); return nil })
 	if err == nil && forget {
-		err = s.writer.do(ctx, &task{work: func(t *txn) error {
+		err = s.do(ctx, &task{work: func(t *txn) error {
 			if !s.copiedHasExpired(t.tx) { // more mail was copied meanwhile
 				return nil
 			}
@@ -223,5 +223,5 @@ func (s *Store) copiedHasExpired(tx *layered.Tx) bool {
 	}
 	saved := all.Get(format.ExpiresKey) // a salvage may have lost it
 	expires, err := format.CopiedValue(format.ExpiresKey, saved)
-	return saved == nil || err == nil && format.Millis(expires) < s.age.Age()
+	return saved == nil || err == nil && format.Millis(expires) < s.file.Age.Age()
 }

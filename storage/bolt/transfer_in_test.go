@@ -33,7 +33,7 @@ func TestTheListOfCopiedMailGoesOnceThatHasExpired(t *testing.T) {
 			t.Fatal(err)
 		}
 		s = mustOpen(t, path, o)
-		err := s.view(func(tx *layered.Tx) error {
+		err := s.file.View(func(tx *layered.Tx) error {
 			if got := tx.Bucket(format.CopiedBucket).Exists(); got != want {
 				t.Errorf("the list exists: %v; want %v", got, want)
 			}
@@ -48,25 +48,25 @@ func TestTheListOfCopiedMailGoesOnceThatHasExpired(t *testing.T) {
 
 // The list keeps the store from being compacted, and a relay may run for years.
 func TestTheListOfCopiedMailGoesWithoutARestart(t *testing.T) {
-	o, c := smallOptions(), clock.NewFake(createdAt())
-	o.Clock = c
-	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
-	must(t, s.Transfer().Copy(t.Context(), otherStore(), []storage.ReadEnvelope{{Content: []byte("mail"),
-		Position: 1, Left: time.Hour, Copies: []storage.KeptCopy{{Owner: storage.NameOf("ann")}}}}))
-	ctx, stop := context.WithCancel(t.Context())
-	ticks := make(chan time.Time)
-	var running sync.WaitGroup
-	running.Go(func() { s.keepCompact(ctx, ticks) })
-	defer running.Wait()
-	defer stop()
-	for _, want := range []error{format.ErrCopying, nil} {
-		ticks <- time.Time{}
-		ticks <- time.Time{} // the first tick has had its effect
-		if _, err := s.Compact(t.Context()); !errors.Is(err, want) {
-			t.Errorf("Compact = %v, want %v", err, want)
+	synctest.Test(t, func(t *testing.T) {
+		o, c := smallOptions(), clock.NewFake(createdAt())
+		o.Clock = c
+		s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
+		must(t, s.Transfer().Copy(t.Context(), otherStore(), []storage.ReadEnvelope{{Content: []byte("mail"),
+			Position: 1, Left: time.Hour, Copies: []storage.KeptCopy{{Owner: storage.NameOf("ann")}}}}))
+		ctx, stop := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		running.Go(func() { s.KeepCompact(ctx) })
+		defer running.Wait()
+		defer stop()
+		for _, want := range []error{format.ErrCopying, nil} {
+			synctest.Sleep(time.Hour)
+			if _, err := s.Compact(t.Context()); !errors.Is(err, want) {
+				t.Errorf("Compact = %v, want %v", err, want)
+			}
+			c.Advance(2 * time.Hour)
 		}
-		c.Advance(2 * time.Hour)
-	}
+	})
 }
 
 func envelopeAt(position uint64, size int) storage.ReadEnvelope {
@@ -141,7 +141,7 @@ func TestATransferGoesOnAfterADamagedEntry(t *testing.T) {
 func TestTheListOfCopiedMailStaysIfACopyComesBeforeItsRemoval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, s := t.Context(), mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), smallOptions())
-		write := func(work func(*txn) error) { must(t, s.writer.do(ctx, &task{work: work})) }
+		write := func(work func(*txn) error) { must(t, s.do(ctx, &task{work: work})) }
 		write(func(t *txn) error { _, err := t.tx.Top().CreateBucket(format.CopiedBucket); return err }) // an empty list has expired
 		queued := make(chan struct{})
 		var calls sync.WaitGroup
@@ -155,7 +155,7 @@ func TestTheListOfCopiedMailStaysIfACopyComesBeforeItsRemoval(t *testing.T) {
 		}
 		close(queued)
 		calls.Wait()
-		must(t, s.view(func(tx *layered.Tx) error {
+		must(t, s.file.View(func(tx *layered.Tx) error {
 			if !copiedFrom(tx, otherStore()).Exists() {
 				t.Error("the list is gone, so a second run would copy the envelope again")
 			}

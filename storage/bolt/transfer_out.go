@@ -34,7 +34,7 @@ func (t *Transfer) Envelopes(ctx context.Context) iter.Seq2[storage.KeptEnvelope
 	return func(yield func(storage.KeptEnvelope, error) bool) {
 		key, last := format.SequenceKey(0), uint64(0)
 		list(ctx, t.store, yield, func(tx *layered.Tx) (e storage.KeptEnvelope, ok bool, err error) {
-			l := t.store.mailLog(tx, t.store.age.Age())
+			l := t.store.mailLog(tx, t.store.file.Age.Age())
 			if last == 0 {
 				last = l.records.Sequence()
 			}
@@ -117,7 +117,7 @@ func (t *Transfer) policy(key, value []byte) (p storage.KeptPolicy, damage error
 func (t *Transfer) SetPolicy(ctx context.Context, p storage.KeptPolicy) error {
 	key := format.Join(p.Persona[:], p.Recipient[:])
 	s := t.store
-	err := s.writer.do(ctx, &task{bytes: len(p.Document), pages: policyPages(len(p.Document)), work: func(t *txn) error {
+	err := s.do(ctx, &task{bytes: len(p.Document), pages: policyPages(len(p.Document)), work: func(t *txn) error {
 		if before, _ := format.DecodePolicy(key, format.PoliciesOf(t.tx).Get(key)); before.Revision > 0 && before.Revision >= p.Revision {
 			return nil
 		}
@@ -157,7 +157,7 @@ func originOf(secret []byte) (o storage.Origin) {
 
 // Newest returns the highest positions that an envelope and a delivery have had. A copy of the file has had the same.
 func (t *Transfer) Newest() (envelope, delivery uint64, err error) {
-	err = t.store.view(func(tx *layered.Tx) error {
+	err = t.store.file.View(func(tx *layered.Tx) error {
 		envelope, delivery = format.TreeOf(tx, format.LogBucket).Sequence(), format.TreeOf(tx, format.HookLogBucket).Sequence()
 		return nil
 	})

@@ -16,11 +16,8 @@ func (s *Store) upgrade() error {
 	o := s.opts.Options
 	var version int
 	var claimed bool
-	err := s.viewNow(func(tx *layered.Tx) (err error) {
-		if version, err = format.CheckSchema(tx); err != nil {
-			return err
-		}
-		if err := format.CheckHead(tx); err != nil || version < format.Version {
+	err := s.file.View(func(tx *layered.Tx) (err error) {
+		if version, err = format.CheckSchema(tx); err != nil || version < format.Version {
 			return err
 		}
 		c, err := format.ReadComputers(tx)
@@ -30,7 +27,7 @@ func (s *Store) upgrade() error {
 	if err != nil || claimed {
 		return err
 	}
-	err = s.update(func(tx *layered.Tx) error {
+	err = s.file.Update(func(tx *layered.Tx) error {
 		if err := format.PutSchema(tx); err != nil {
 			return err
 		}

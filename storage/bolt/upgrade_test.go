@@ -2,7 +2,9 @@ package bolt
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -11,9 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/file"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/clock"
@@ -134,25 +135,26 @@ func TestOpenVersion2(t *testing.T) {
 }
 
 // upgradeFile does the upgrade, and nothing else of Open.
-func upgradeFile(db *bbolt.DB, o storage.Options) error {
-	return (&Store{db: db, opts: Options{Options: o}}).upgrade()
+func upgradeFile(t *testing.T, path string, o Options) {
+	t.Helper()
+	s, errDone := newStore(o), errors.New("upgraded")
+	_, err := file.OpenVerified(path, s.opts.ofFile(), func(f *file.File) (file.Tables, error) {
+		s.file = f
+		return nil, cmp.Or(s.upgrade(), errDone)
+	})
+	if !errors.Is(err, errDone) {
+		t.Fatal(err)
+	}
 }
 
 // A crash during an upgrade must leave the old version or the new one.
 func TestUpgradeIsOneCommit(t *testing.T) {
 	for version := 1; version < format.Version; version++ {
 		path := unpack(t, fmt.Sprintf("version%d-crashed.db.gz", version), t.TempDir())
-		db, err := bbolt.Open(path, 0o600, boltOptions())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer db.Close()
-		before := transaction(t, db)
+		before := transaction(t, path)
 		for range 2 { // the second call does nothing
-			if err := upgradeFile(db, smallOptions().Options); err != nil {
-				t.Fatal(err)
-			}
-			if n := transaction(t, db) - before; n != 1 {
+			upgradeFile(t, path, smallOptions())
+			if n := transaction(t, path) - before; n != 1 {
 				t.Errorf("upgrading version %d took %d commits, want 1", version, n)
 			}
 		}
@@ -161,13 +163,9 @@ func TestUpgradeIsOneCommit(t *testing.T) {
 
 // The records of version 3 say when they expire, so the present TTL must not count for them.
 func TestUpgradeFromVersion3KeepsTheStateOfTheLogs(t *testing.T) {
-	db, err := bbolt.Open(unpack(t, "version3-crashed.db.gz", t.TempDir()), 0o600, boltOptions())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
+	path := unpack(t, "version3-crashed.db.gz", t.TempDir())
 	states := func() (mail, hooks format.LogState) {
-		err := layered.View(db, nil, func(tx *layered.Tx) (err error) {
+		err := file.ViewClosed(path, file.LockTimeout, func(tx *layered.Tx) (err error) {
 			if mail, err = format.ReadState(tx, format.TotalsKey); err == nil {
 				hooks, err = format.ReadState(tx, format.HookTotalsKey)
 			}
@@ -179,22 +177,18 @@ func TestUpgradeFromVersion3KeepsTheStateOfTheLogs(t *testing.T) {
 		return mail, hooks
 	}
 	mail, hooks := states()
-	o := smallOptions().Options
+	o := smallOptions()
 	o.MessageTTL, o.HookTTL = 1234*time.Hour, 1234*time.Hour
-	if err := upgradeFile(db, o); err != nil {
-		t.Fatal(err)
-	}
+	upgradeFile(t, path, o)
 	if m, h := states(); m != mail || h != hooks {
 		t.Errorf("the states are %+v and %+v; want %+v and %+v", m, h, mail, hooks)
 	}
 }
 
 // transaction returns the number of the last commit.
-func transaction(t testing.TB, db *bbolt.DB) (n int) {
+func transaction(t testing.TB, path string) (n int) {
 	t.Helper()
-	if err := db.View(func(tx *bbolt.Tx) error { n = tx.ID(); return nil }); err != nil {
-		t.Fatal(err)
-	}
+	must(t, file.ViewClosed(path, file.LockTimeout, func(tx *layered.Tx) error { n = tx.ID(); return nil }))
 	return n
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/storage/bolt"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
+	"github.com/holdmail/holdmail/storage/durable"
 	"github.com/holdmail/holdmail/storage/filelock"
 )
 
@@ -67,39 +68,43 @@ func report(found control.Findings) error {
 	return errors.New("some of the mail is damaged (" + boltfile.DamageCauses + `): "holdmail salvage" copies the rest into a new database`)
 }
 
-// checkFile copies the file into a temporary folder beside it, because a relay may convert its
-// database when it starts. It reads everything in the copy, and tests a relay that uses it.
-func checkFile(ctx context.Context, file string) (err error) {
-	// The verdict must be about the file and its disk, not about the copy. The copy reports any other error.
-	if err := bolt.Inspect(ctx, file); verdictIn(err) != nil {
-		return err
-	}
-	folder, err := bolt.MakeTemporaryFolder(file)
-	if err != nil {
-		return fmt.Errorf("making room for a copy of %s: %w", file, boltfile.Judge(ctx, file, boltfile.Store, err))
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(folder)) }()
-	if err := copyClosed(file, filepath.Join(folder, config.DatabaseName)); err != nil {
-		return fmt.Errorf("copying %s: %w", file, boltfile.Judge(ctx, file, boltfile.Store, err))
-	}
-	settings, err := trialSettings(folder)
+// checkFile reads everything in the file, and then tests a relay that uses a copy of it.
+func checkFile(ctx context.Context, file string) error {
+	settings, err := trialSettings()
 	if err != nil {
 		return err
 	}
-	found, err := engine.Check(ctx, settings)
+	found, err := engine.CheckFile(ctx, settings, file)
+	if errors.Is(err, bolt.ErrInUse) {
+		return fmt.Errorf("checking %s: %w", file, errRelayRuns)
+	}
 	if err == nil {
 		err = report(found)
 	}
 	if err != nil {
 		return cli.Interrupted(ctx, err)
 	}
-	return trialBelowLimit(ctx, settings, bolt.CanGrow)
+	err = trialOnCopy(ctx, settings, file)
+	if durable.IsFull(err) {
+		fmt.Println("nothing is damaged; no deposit is tried, because the disk has no room for a copy")
+		return nil
+	}
+	return err
 }
 
-// verdictIn returns the verdict on a database that err has, or nil.
-func verdictIn(err error) *boltfile.Verdict {
-	v, _ := errors.AsType[*boltfile.Verdict](err)
-	return v
+var errRelayRuns = errors.New("a relay is using it: stop the relay first")
+
+// trialOnCopy copies the file into a temporary folder beside it, because a relay changes its database.
+func trialOnCopy(ctx context.Context, settings config.Config, file string) (err error) {
+	// The folder stays relative, so that the folders above it may be closed to this user.
+	if settings.DataFolder, err = bolt.MakeTemporaryFolder(file); err != nil {
+		return fmt.Errorf("making room for a copy of %s: %w", file, boltfile.Judge(ctx, file, boltfile.Store, err))
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(settings.DataFolder)) }()
+	if err := copyClosed(file, filepath.Join(settings.DataFolder, config.DatabaseName)); err != nil {
+		return fmt.Errorf("copying %s: %w", file, boltfile.Judge(ctx, file, boltfile.Store, err))
+	}
+	return trialBelowLimit(ctx, settings, bolt.CanGrow)
 }
 
 // trialBelowLimit runs the trial, unless the file is too large to accept a deposit. That refusal would look like damage.
@@ -123,7 +128,7 @@ func copyClosed(from, to string) error {
 	}
 	defer in.Close()
 	if err := filelock.Try(in, filelock.Shared); errors.Is(err, filelock.ErrBusy) {
-		return errors.New("a relay is using it: stop the relay first")
+		return errRelayRuns
 	} else if err != nil {
 		return err
 	}
@@ -137,9 +142,8 @@ func copyClosed(from, to string) error {
 
 // trialSettings returns settings for a relay on a free local port that has space for one more
 // message, however full its database is.
-func trialSettings(folder string) (config.Config, error) {
+func trialSettings() (config.Config, error) {
 	c, _, err := config.Load(config.Flags{}, []string{"HOME=/", "ARCHON_BIND_ADDRESS=127.0.0.1", "HOLDMAIL_CONTROL=off", "HOLDMAIL_DISK_FLOOR=0"})
-	c.DataFolder = folder // stays relative, so that the folders above it may be closed to this user
 	c.Port = 0
 	c.Caps.TotalBytes *= 1 << 20
 	c.Caps.TotalMessages *= 1 << 20

@@ -12,7 +12,8 @@ import (
 )
 
 func TestCheckTriesNoDepositAtTheSizeLimit(t *testing.T) {
-	settings, err := trialSettings(t.TempDir())
+	settings, err := trialSettings()
+	settings.DataFolder = t.TempDir()
 	// No relay starts with this file, so an error shows that one was tried.
 	if err := errors.Join(err, os.WriteFile(filepath.Join(settings.DataFolder, config.DatabaseName), []byte("no database"), 0o600)); err != nil {
 		t.Fatal(err)

@@ -170,3 +170,9 @@ func printReturning(r *bolt.Restoration) {
 		fmt.Printf("messages that arrived after the backup, and are not in it: %d\n", r.Newer)
 	}
 }
+
+// verdictIn returns the verdict on a database that err has, or nil.
+func verdictIn(err error) *boltfile.Verdict {
+	v, _ := errors.AsType[*boltfile.Verdict](err)
+	return v
+}

@@ -65,6 +65,12 @@ func Check(ctx context.Context, c config.Config) (found control.Findings, err er
 	return checkStatus(checked), err
 }
 
+// CheckFile is like Check for any database that no relay uses. It changes nothing, and works on a full disk.
+func CheckFile(ctx context.Context, c config.Config, path string) (control.Findings, error) {
+	checked, err := bolt.CheckFile(ctx, path, Options(c, slog.New(slog.DiscardHandler)))
+	return checkStatus(checked), err
+}
+
 // checkStatus returns the result of a check in the form that the operator gets.
 func checkStatus(c bolt.Checked) control.Findings {
 	s := control.Findings{Messages: c.Held.Messages, Bytes: c.Held.Bytes, Damaged: c.Damaged}

@@ -55,8 +55,8 @@ func (p *poweredRelay) mustFailAfterACut(t *testing.T, seed uint64) {
 // buildWithoutLogSync builds a relay that does not sync the records of its redo log, and returns the path of the binary.
 func buildWithoutLogSync(t testing.TB) string {
 	t.Helper()
-	const sync = "unix.Fdatasync(int(s.dbFile.Fd()))"
-	source := filepath.Join(filepath.Dir(goOutput(t, "env", "GOMOD")), "storage", "bolt", "logwriter.go")
+	const sync = "unix.Fdatasync(int(f.dbFile.Fd()))"
+	source := filepath.Join(filepath.Dir(goOutput(t, "env", "GOMOD")), "storage", "bolt", "internal", "file", "logwriter.go")
 	text, err := os.ReadFile(source)
 	if err != nil {
 		t.Fatal(err)
@@ -67,7 +67,7 @@ func buildWithoutLogSync(t testing.TB) string {
 	folder := t.TempDir()
 	changed, overlay, program := filepath.Join(folder, "logwriter.go"), filepath.Join(folder, "overlay.json"), filepath.Join(folder, "holdmail")
 	if err := errors.Join(
-		os.WriteFile(changed, []byte(strings.Replace(string(text), sync, "unix.Fstat(int(s.dbFile.Fd()), new(unix.Stat_t))", 1)), 0o600),
+		os.WriteFile(changed, []byte(strings.Replace(string(text), sync, "unix.Fstat(int(f.dbFile.Fd()), new(unix.Stat_t))", 1)), 0o600),
 		os.WriteFile(overlay, fmt.Appendf(nil, `{"Replace": {%q: %q}}`, source, changed), 0o600),
 	); err != nil {
 		t.Fatal(err)

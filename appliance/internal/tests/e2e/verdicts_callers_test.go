@@ -43,7 +43,7 @@ type fileCaller struct {
 func storeCallers() []fileCaller {
 	return []fileCaller{
 		{"serve", toOpen | toWrite, (*fileTrial).serve},
-		{"check", toOpen | toWrite | toGrow, func(f *fileTrial) string { return f.fails("check") }},
+		{"check", toOpen | toWrite, func(f *fileTrial) string { return f.fails("check") }},
 		{"backup", toOpen | toWrite | toGrow, func(f *fileTrial) string { return f.fails("backup", f.elsewhere("backup.db")) }},
 		{"backup --whole", toOpen, func(f *fileTrial) string {
 			return f.fails("backup", "--unencrypted", "--env-file", newTextFile(f.T, "holdmail.env", ""), f.elsewhere("backup.tar"))

@@ -46,6 +46,24 @@ func TestEachCallerGivesOneVerdictOnADisk(t *testing.T) {
 	tryCallers(t, filesOnBadDisks())
 }
 
+func TestCheckGivesItsVerdictOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	r := newRelay(t)
+	r.Dir = mountTmpfs(t)
+	r.start(t)
+	for range 3 { // the last two are only in the redo log
+		if _, err := r.deposit(envelope(300, "mail", newWallet(t))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r.kill(t)
+	fill(t, filepath.Join(r.Dir, "filler"))
+	said := mustRun(t, r.command("check", filepath.Join(r.Dir, "holdmail.db")))
+	if !strings.Contains(said, "messages: 3 ") || !strings.Contains(said, "nothing is damaged") {
+		t.Errorf("check says %q, want 3 messages and no damage", said)
+	}
+}
+
 func TestPullStartsOnceAFullDiskHasSpace(t *testing.T) {
 	t.Parallel()
 	h, state := newHomeComputer(t), faultdisk.Mount(t, "-t", "tmpfs", "-o", "size=8k,mode=700", "tmpfs")

@@ -32,7 +32,7 @@ func importers() map[string][]string {
 		"github.com/pires/go-proxyproto":            {oneFileOf + "appliance/internal/relay/listen"},
 		"github.com/rs/cors":                        {oneFileOf + "appliance/internal/relay/api"},
 		"github.com/segmentio/asm":                  {"appliance/internal/network/unbase64", "appliance/internal/relay/api/hooks", "appliance/internal/wallet/didcrypt"},
-		"go.etcd.io/bbolt":                          {"storage/bolt", "storage/bolt/boltfile", "storage/bolt/internal/diskspace", "storage/bolt/internal/guard", "storage/bolt/internal/layered", "appliance/webhook/pull/journal"},
+		"go.etcd.io/bbolt":                          {"storage/bolt/boltfile", "storage/bolt/internal/diskspace", "storage/bolt/internal/file", "storage/bolt/internal/guard", "storage/bolt/internal/layered", "appliance/webhook/pull/journal"},
 		"golang.org/x/crypto":                       {"appliance/internal/relay/listen/certificate", "appliance/policy", "appliance/internal/wallet/didcrypt"},
 		"golang.org/x/net":                          {"appliance/outgoing", "appliance/internal/base/lan", "appliance/internal/network/localserver"},
 		"golang.org/x/sync":                         {},

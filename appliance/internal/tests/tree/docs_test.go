@@ -27,13 +27,13 @@ func TestEveryPackageHasAComment(t *testing.T) {
 	}
 }
 
-// The comments of the engines and of receiving are maps, which name each of their files.
+// The comments of the engines, of the store's file and of receiving are maps, which name each of their files.
 func TestTheMapsOfPackagesNameEveryFile(t *testing.T) {
 	files, comments := sourceFiles(t), map[string]string{}
 	for _, f := range files {
 		comments[f.folder] += f.comment
 	}
-	for _, folder := range []string{"storage/bolt", "storage/redis", "appliance/internal/wallet/receiving"} {
+	for _, folder := range []string{"storage/bolt", "storage/bolt/internal/file", "storage/redis", "appliance/internal/wallet/receiving"} {
 		named := regexp.MustCompile(`\w+\.go\b`).FindAllString(comments[folder], -1)
 		for _, f := range files {
 			if name := path.Base(f.name); f.folder == folder && f.comment == "" && !slices.Contains(named, name) {

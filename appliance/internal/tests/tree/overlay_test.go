@@ -5,41 +5,44 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"path"
 	"path/filepath"
 	"regexp"
 	"testing"
 )
 
-// mayBypassTheOverlay returns, for each function of storage/bolt that begins a transaction without the overlay, how it
+// mayBypassTheOverlay returns, for each function below storage/bolt that begins a transaction without the overlay, how it
 // does that and why it may.
 func mayBypassTheOverlay() map[string]string {
 	return map[string]string{
-		"step: c.to.Begin":                  "it writes a copy",
-		"copyLast: c.to.Begin":              "it writes a copy",
-		"fill: layered.Update":              "it writes a copy",
-		"createTrees: layered.Update":       "it writes a copy",
-		"initialize: layered.Update":        "it writes a new file",
-		"copyHead: updateHead":              "it writes a new file",
-		"updateHead: layered.Update":        "its callers are in this list",
-		"readRedo: layered.View":            "it builds the overlay",
-		"countFreedPages: w.store.db.Begin": "it rolls back at once",
-		"isVisible: layered.View":           "it reads only the number of the commit",
-		"setCommitted: layered.View":        "it reads only the number of the commit",
+		"file.step: c.to.Begin":                 "it writes a copy",
+		"file.copyLast: c.to.Begin":             "it writes a copy",
+		"file.fill: layered.Update":             "it writes a copy",
+		"file.createTrees: layered.Update":      "it writes a copy",
+		"file.initialize: layered.Update":       "it writes a new file",
+		"file.readRedo: layered.View":           "it builds the overlay",
+		"file.countFreedPages: w.file.db.Begin": "it rolls back at once",
+		"file.isVisible: layered.View":          "it reads only the number of the commit",
+		"file.setCommitted: layered.View":       "it reads only the number of the commit",
+		"diskspace.Measure: db.View":            "it reads only the size",
 	}
 }
 
+// belowTheOverlay are the packages from which a transaction with the overlay is made.
+const belowTheOverlay = "storage/bolt/boltfile storage/bolt/internal/layered"
+
 var (
 	// beginsTransaction matches the functions that may begin a transaction of bbolt.
-	beginsTransaction = regexp.MustCompile(`\.(Begin|View|Update|Batch)$|^updateHead$`)
+	beginsTransaction = regexp.MustCompile(`\.(Begin|View|Update|Batch)$`)
 	// beginsNoBypass matches the functions among them that do something else, or take the overlay.
-	beginsNoBypass = regexp.MustCompile(`\.(Watch|deliveries)\.Begin$|\.durable\.View$|^crc32\.Update$|^layered\.(Begin|View)$`)
+	beginsNoBypass = regexp.MustCompile(`\.(Watch|deliveries|tables)\.Begin$|(\.durable|\.file|\.live|^f)\.View$|(\.file|^f)\.Update$|^crc32\.Update$|^layered\.(Begin|View)$`)
 )
 
 // Such a transaction would miss the changes in the redo log, or commit without them.
 func TestNoTransactionOfTheStoreBypassesTheOverlay(t *testing.T) {
 	unused := mayBypassTheOverlay()
 	for _, f := range sourceFiles(t) {
-		if f.folder != "storage/bolt" {
+		if !isIn(f.folder, "storage/bolt/...") || isIn(f.folder, belowTheOverlay) {
 			continue
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(root, f.name), nil, 0)
@@ -52,10 +55,10 @@ func TestNoTransactionOfTheStoreBypassesTheOverlay(t *testing.T) {
 				name = function.Name.Name
 			}
 			for _, bypass := range bypassesIn(declaration) {
-				place := name + ": " + bypass
+				place := path.Base(f.folder) + "." + name + ": " + bypass
 				delete(unused, place)
 				if mayBypassTheOverlay()[place] == "" {
-					t.Errorf("%s in %s calls %s without the overlay: use Store.view, Store.update or a task", name, f.name, bypass)
+					t.Errorf("%s in %s calls %s without the overlay: use File.View, File.Update or a task", name, f.name, bypass)
 				}
 			}
 		}

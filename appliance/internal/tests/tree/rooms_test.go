@@ -81,6 +81,11 @@ var bans = []ban{{
 	imports: engines,
 	except:  assembly + " ~/operator/... storage/redis/redistest",
 }, {
+	rule:    "the store's format, its file and its salvage are below the tables, and only the tables join them",
+	from:    "storage/bolt/...",
+	imports: "storage/bolt/internal/file storage/bolt/internal/salvage",
+	except:  "storage/bolt",
+}, {
 	rule:    "only the assembly knows the settings, and passes options to the rest of the relay",
 	from:    "~/relay/...",
 	imports: "appliance/config ~/settings/...",
@@ -312,6 +317,8 @@ func TestWrongImportsAreRefused(t *testing.T) {
 		{"~/relay/mailbox storage/bolt", "import an engine"},
 		{"~/relay/api/didcomm storage/bolt", "import an engine"},
 		{"storage/redis storage/bolt", "import an engine"},
+		{"storage/bolt/internal/file storage/bolt", "import an engine"},
+		{"storage/bolt/internal/salvage storage/bolt/internal/file", "only the tables join them"},
 		{"~/relay/dispatch appliance/config", "only the assembly knows the settings"},
 		{"~/relay/api/didcomm appliance/config", "only the assembly knows the settings"},
 		{"~/relay/mailbox net/http", "HTTP and its statuses"},

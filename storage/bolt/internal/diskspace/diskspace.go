@@ -60,9 +60,17 @@ func New(path string, floor int64) (*Space, error) {
 	return d, d.Open(path)
 }
 
+// ForReading is like New, for a file that is only measured.
+func ForReading(path string) (*Space, error) {
+	d := &Space{}
+	return d, d.open(path, os.O_RDONLY)
+}
+
 // Open opens the file at path in place of the present one.
-func (d *Space) Open(path string) error {
-	f, err := os.OpenFile(path, os.O_RDWR, 0)
+func (d *Space) Open(path string) error { return d.open(path, os.O_RDWR) }
+
+func (d *Space) open(path string, flag int) error {
+	f, err := os.OpenFile(path, flag, 0)
 	if err != nil {
 		return err
 	}

@@ -21,9 +21,9 @@ import (
 //	  <sequence> 'b'         -> bucket: the pieces of a large or shared body, and its owners
 //	  fe <expiry> <sequence> -> empty: the record expires out of order
 //	mail
-//	  <owner> <sequence>     -> entry: the size of one copy, and the share that it counts towards
+//	  <owner> <sequence>     -> entry: the size of one copy, its share, and whether its life is shortened
 //	  <owner> ff ff ... ff   -> totals of the mailbox
-//	hooks                           deliveries: see Layout
+//	hooks                           webhook deliveries: see Layout
 //	  <id>                   -> record: a delivery; a small body is inside it
 //	  <id> 'b'               -> bucket: the pieces of a large body
 //	  fe <expiry> <id>       -> empty: as in log
@@ -38,7 +38,7 @@ import (
 //	  rows
 //	    <key>                -> a checksum and a value: see EncodeRow
 //	challenges                      only while the store is closed
-//	copied                          only after mail was copied from another store
+//	copied                          migrated mail, until its source is removed or it has expired
 //	  expires                -> the store's age at which the last of that mail expires
 //	  <origin>               -> bucket: <position there> -> <sequence>, and removing if that has begun there
 //	shares                          valid only while the store is closed
