@@ -34,7 +34,7 @@ func (w *writer) commit(tasks []*task) {
 }
 
 // runnable returns the tasks that are still to be committed. It answers the others: tasks
-// with a context that has ended, deposits if the file is gone, and all tasks if the store is broken.
+// with a context that has ended, tasks with Pages if the file is gone, and all tasks if the store is broken.
 func (w *writer) runnable(tasks []*task) []*task {
 	if slices.ContainsFunc(tasks, func(t *task) bool { return !t.frees() }) {
 		_ = w.findFile() // a disk that fails does so again in the commit
@@ -79,8 +79,8 @@ func (w *writer) commitTogether(tasks []*task, noSpace func([]*task)) {
 			tasks[failed].answer(err)
 			tasks = append(tasks[:failed], tasks[failed+1:]...)
 		case errors.Is(err, berrors.ErrMaxSizeReached) && !grown:
-			// The commit needed more pages than estimated, as the removal of much
-			// expired mail does, or a longer run of free pages than the file has.
+			// The commit needed more pages than estimated, as much
+			// upkeep does, or a longer run of free pages than the file has.
 			grown = true
 			if w.space.Grow(diskspace.MaxGrowth) != nil {
 				w.space.SetFragmented()
@@ -99,7 +99,7 @@ func (w *writer) commitTogether(tasks []*task, noSpace func([]*task)) {
 }
 
 // commitWithLittleSpace commits each task by itself. The tasks that free pages come first,
-// because each is small enough for the free space that deposits leave alone.
+// because each is small enough for the space that the file keeps for removals.
 func (w *writer) commitWithLittleSpace(tasks []*task) {
 	for _, t := range tasks {
 		if t.frees() {
@@ -254,7 +254,7 @@ func (w *writer) saveBatch(tx *layered.Tx, tasks []*task, needed int64) error {
 	return nil
 }
 
-// save makes the changes of some tasks in tx durable: by a record if it can, and else by a commit. Their deposits need
+// save makes the changes of some tasks in tx durable: by a record if it can, and else by a commit. They need
 // the given number of pages.
 func (w *writer) save(tx *layered.Tx, tasks int, needed int64) error {
 	f := w.file
@@ -275,8 +275,8 @@ func (w *writer) save(tx *layered.Tx, tasks int, needed int64) error {
 	return w.sync(tx, needed)
 }
 
-// sync reserves disk space for the deposits in tx, which need the given number of pages, and commits
-// tx. Once it returns nil, everything in tx is durable. A transaction without deposits may
+// sync reserves disk space for the given number of pages, and commits
+// tx. Once it returns nil, everything in tx is durable. A transaction that needs no pages may
 // use all free space of the file.
 func (w *writer) sync(tx *layered.Tx, needed int64) error {
 	defer w.space.Watch.Begin(needed * pageBytes)()

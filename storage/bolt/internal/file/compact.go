@@ -24,11 +24,11 @@ import (
 type Compacted struct {
 	Before, After int64         // the size of the file in bytes
 	Took          time.Duration // the whole compaction
-	Paused        time.Duration // how long deposits and removals had to wait for the last step
+	Paused        time.Duration // how long tasks had to wait for the last step
 }
 
 // Compact gives the free space in the store's file back to the disk. It copies the store into a new file,
-// which then takes the place of the old one. Deposits and removals wait only for the last step, which copies
+// which then takes the place of the old one. Tasks wait only for the last step, which copies
 // little. A crash leaves one file or the other at the store's path, and the next Open removes what else is left.
 //
 // The copy needs disk space. If the disk has too little, if the file cannot be replaced, or if a 32-bit process cannot
@@ -92,7 +92,7 @@ func (f *File) newCompaction() (*compaction, error) {
 		return nil, err
 	}
 	return &compaction{live: f, path: path, old: old, errors: guard.NewCommitAborter(path),
-		from: f.View, space: f.writer.space, spareBytes: depositSpareBytes, slow: true, progress: func(int64) {}}, nil
+		from: f.View, space: f.writer.space, spareBytes: growthSpareBytes, slow: true, progress: func(int64) {}}, nil
 }
 
 // checkRoom returns an error if the disk has no room for a copy.
@@ -122,9 +122,9 @@ const (
 	// lastKeys and lastBytes are how much the last step copies at most.
 	lastKeys, lastBytes = 512, 256 << 10
 
-	// depositSpareBytes is how much of the disk a compaction leaves free besides Options.DiskFloor, so that
-	// no deposit fails because of it.
-	depositSpareBytes = 2 * diskspace.MaxGrowth
+	// growthSpareBytes is how much of the disk a compaction leaves free besides Options.DiskFloor, so that
+	// no task fails because of it.
+	growthSpareBytes = 2 * diskspace.MaxGrowth
 
 	// A compaction gives up after this number of passes over the store, or of rounds after a pass.
 	maxPasses, maxRounds = 3, 100
@@ -229,7 +229,7 @@ func (c *compaction) catchUp(ctx context.Context) error {
 
 // allocate gives the new file the free space that a store needs (see package diskspace), and the space for the last step.
 func (c *compaction) allocate() (err error) {
-	space, err := diskspace.New(c.name, c.space.Floor+depositSpareBytes)
+	space, err := diskspace.New(c.name, c.space.Floor+growthSpareBytes)
 	if err != nil {
 		return err
 	}
@@ -335,13 +335,13 @@ func (c *compaction) replace() error {
 	return nil
 }
 
-// A file is mostly free if deposits could use at least three quarters of it, and minFreeBytes. A compaction then
-// writes at most a third of what it gives back, so it wears an SD card less than the mail did that made the file grow.
+// A file is mostly free if tasks could use at least three quarters of it, and minFreeBytes. A compaction then
+// writes at most a third of what it gives back, so it wears an SD card less than the writes did that made the file grow.
 const minFreeBytes = 64 << 20
 
 func mostlyFree(size, free int64) bool { return free >= minFreeBytes && free >= size/4*3 }
 
-// The file is compacted when it was mostly free at this number of checks in a row: for a day. Mail often comes in
+// The file is compacted when it was mostly free at this number of checks in a row: for a day. Changes often come in
 // bursts, and the next one would make the file grow again.
 const (
 	checkEvery = time.Hour

@@ -1,8 +1,8 @@
 // Package file is the open file of a store. It makes changes durable, and shows readers only what is durable. It goes on
 // after a failed write, and copies and compacts the file while that is in use.
 //
-// The package knows no mail. It owns the secret, the clock and the checksum in the head, and the redo log. All else belongs
-// to the [Tables], which change the file only through a [Task].
+// The package knows no mail, except in what it tells the operator. It owns the secret, the clock and the checksum in the head,
+// and the redo log. All else belongs to the [Tables], which change the file only through a [Task].
 //
 // # Read first
 //

@@ -25,11 +25,11 @@ const (
 	smallBatchBytes, smallTaskBytes = 16 << 10, 4 << 10
 
 	// The load of an overlay counts each page that its commit replaces, and a third of the new pages, of which more are
-	// neighbours on the disk. Senders wait for that commit, so the load is at most batchLoad, and taskLoad more for each
+	// neighbours on the disk. Callers wait for that commit, so the load is at most batchLoad, and taskLoad more for each
 	// task of the batch. That is a few times the load of a commit of the batch alone.
 	batchLoad, taskLoad = 24, 3
 
-	// usualRedoBytes is the length of the log. A sender may have to wait until that much is written.
+	// usualRedoBytes is the length of the log. A caller may have to wait until that much is written.
 	usualRedoBytes = 512 << 10
 
 	// redoPause is the usual Tuning.RedoPause.

@@ -13,7 +13,7 @@ import (
 // recentCommit is how long after a commit Probe makes none of its own.
 const recentCommit = 10 * time.Second
 
-// errGone is a storage.ErrBroken. The open file can still be written, but the next start would not find its mail.
+// errGone is a storage.ErrBroken. The open file can still be written, but the next start would not find it.
 type errGone struct{}
 
 func (errGone) Error() string {
@@ -21,9 +21,9 @@ func (errGone) Error() string {
 }
 func (errGone) Unwrap() error { return storage.ErrBroken }
 
-// Probe tests that mail would reach the disk: it checks that the file is still at its path, and makes a
-// commit unless one has just succeeded and the redo log is empty. A failed commit has the same effects as that of a deposit. While the file is not at
-// its path, the store refuses deposits, and mail can be fetched and removed.
+// Probe tests that a change would reach the disk. It checks that the file is still at its path, and makes a commit unless
+// one has just succeeded and the redo log is empty. A failed commit has the same effects as any other. While the file is
+// not at its path, only tasks without Pages are accepted.
 func (f *File) Probe(ctx context.Context) error {
 	w := f.writer
 	err := f.Do(ctx, Task{IsBookkeeping: true, Run: func(tx *layered.Tx, work Work) error {
@@ -56,7 +56,7 @@ func (f *File) Stalled() <-chan struct{} { return f.writer.space.Watch.Stalled()
 
 // CheckWriting returns nil if a removal could be committed now. It waits for its turn as a removal
 // does, and writes nothing. It returns storage.ErrBroken if a restart may help. It returns nil if a damaged page keeps
-// the overlay from being committed: the mail can still be read, and the next start would refuse the file.
+// the overlay from being committed: the file can still be read, and the next start would refuse the file.
 func (f *File) CheckWriting(ctx context.Context) error {
 	err := f.Do(ctx, Task{Run: func(*layered.Tx, Work) error { return nil }, IsBookkeeping: true})
 	if errors.Is(err, errStuck{}) {

@@ -206,7 +206,7 @@ func (f *File) openAgain(before os.FileInfo) error {
 	return nil
 }
 
-// openForReading makes it possible to fetch mail from a disk that accepts no writes.
+// openForReading makes it possible to read from a disk that accepts no writes.
 func (f *File) openForReading() error {
 	db, err := openReadOnly(f.path)
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 // bbolt maps a file in powers of two, and 2 GiB of address space have room for 1 GiB, for 256 MiB, and for the heap. A
 // 32-bit process therefore streams a larger copy, without mapping it. That takes one long transaction.
 
-// maxMappedCopy is how much a store may hold for a copy that bbolt writes. It leaves room for mail that arrives meanwhile.
+// maxMappedCopy is how much a store may hold for a copy that bbolt writes. It leaves room for what arrives meanwhile.
 func maxMappedCopy() int64 {
 	if bits.UintSize == 32 {
 		return 200 << 20

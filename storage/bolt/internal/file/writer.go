@@ -21,9 +21,10 @@ import (
 	"github.com/holdmail/holdmail/storage/internal/late"
 )
 
-// A batch is full when it reaches one of these.
+const batchTasks = 256 // the most tasks of a batch
+
+// A batch is also full when the Bytes or the Pages of its tasks reach one of these.
 const (
-	batchTasks = 256
 	BatchBytes = engineinfo.BatchBytes
 	BatchPages = 2048
 )
@@ -92,7 +93,7 @@ type writer struct {
 	misfitSize int64         // the file's size in bytes when refit last failed
 
 	broken   atomic.Pointer[failure] // nil while the store can write
-	gone     atomic.Bool             // the last deposit or Probe has not found the file at its path
+	gone     atomic.Bool             // the last task with Pages, or Probe, has not found the file at its path
 	failures failureLog
 	repairs  sync.WaitGroup
 	running  context.Context // ends when the store is closed
