@@ -96,7 +96,7 @@ func savedAt(path string) (saved time.Time, err error) {
 	return saved, err
 }
 
-// format.SkipIDs makes sure that new messages get no id that was used after the backup. Wallets remember the
+// skipIDs makes sure that new messages get no id that was used after the backup. Wallets remember the
 // ids that they have seen, and would ignore a new message.
 func (s *Store) skipIDs(ctx context.Context) error {
 	return s.do(ctx, &task{work: func(t *txn) error { return format.JumpAhead(t.tx) }})

@@ -25,7 +25,7 @@ type Salvaged struct {
 // stays as it is. Messages keep their ids. Salvage calls lost with a line for each record, and for each part of
 // the file, that it cannot copy. It needs memory for one message of the largest size.
 //
-// If the index of the mail is damaged, or the file was copied while it was in use, messages that were removed shortly
+// If a page is damaged, or the file was copied while it was in use, messages and deliveries that were removed shortly
 // before may come back.
 func Salvage(ctx context.Context, from, to string, o Options, lost func(string)) (Salvaged, error) {
 	done, err := salvagePath(ctx, from, to, o, lost)

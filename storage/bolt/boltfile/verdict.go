@@ -116,13 +116,13 @@ func (u Use) judgeContent(path string, found findings, cause error) *Verdict {
 	}
 	evidence := fmt.Sprintf("the %s is damaged: %s", u.noun(), found.damage)
 	if u != Journal && found.remains {
-		evidence += " (" + DamageCauses + ")"
+		evidence += " (" + damageCauses + ")"
 	}
 	return &Verdict{Damaged, evidence, u.damageRemedy(found), true, []error{storage.ErrDamaged, cause}}
 }
 
-// DamageCauses names the usual causes of a damaged store. Its content does not show which one applies.
-const DamageCauses = "possible causes: a failing disk, or a copy made while the relay was running"
+// damageCauses names the usual causes of a damaged store. Its content does not show which one applies.
+const damageCauses = "possible causes: a failing disk, or a copy made while the relay was running"
 
 // withoutVerdict returns the text of an error without the words of storage.ErrDamaged, in one line.
 func withoutVerdict(err error) string {

@@ -65,7 +65,7 @@ func report(found control.Findings) error {
 	for _, what := range found.Damaged {
 		fmt.Println(" ", terminal.Line(what))
 	}
-	return errors.New("some of the mail is damaged (" + boltfile.DamageCauses + `): "holdmail salvage" copies the rest into a new database`)
+	return errors.New(`some of the mail is damaged: check the disk, unless the file was copied while a relay was running; "holdmail salvage" copies the rest into a new database`)
 }
 
 // checkFile reads everything in the file, and then tests a relay that uses a copy of it.

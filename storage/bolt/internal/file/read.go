@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
@@ -17,9 +18,13 @@ var errReadOnly = fmt.Errorf("the file is open only for reading: %w", storage.Er
 // Read verifies a store that no process has open, and calls use with it. The file does not change, and the disk may be
 // full: Update keeps its changes in memory, and Do returns storage.ErrBroken. Until Read returns, Open returns ErrInUse.
 //
-// The errors are those of Open.
+// The errors are those of Open, without its advice on the path and its owner, which is about a relay.
 func Read(ctx context.Context, path string, o Options, use func(*File) error) error {
-	return openError(ctx, path, read(ctx, path, o, use))
+	err := read(ctx, path, o, use)
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, errNoFile) {
+		return fmt.Errorf("reading %s: %w", path, err)
+	}
+	return openError(ctx, path, err)
 }
 
 func read(ctx context.Context, path string, o Options, use func(*File) error) (err error) {

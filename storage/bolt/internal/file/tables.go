@@ -35,10 +35,12 @@ type Work interface {
 // Task is one caller's change. It shares a transaction with the tasks of others, and sees their changes.
 type Task struct {
 	// Run makes the change. It may run several times, each in a new transaction, and only the last run counts. So it must
-	// set its results anew, and leave other effects to Tx.OnDurable. It must not wait for the file.
+	// set its results anew, and leave other effects to Tx.OnDurable, which has no effect if the batch changes nothing.
+	// It must not wait for the file.
 	//
 	// A refusal (see Tables.IsRefusal) does not end the transaction, so all that Run has written before it is committed.
-	// After any other error, or a panic, nothing of Run is kept, and the other tasks of the batch run again.
+	// After any other error, or a panic on a damaged page, nothing of Run is kept, and the other tasks of the batch run
+	// again. A page that the disk cannot deliver fails the whole batch, as a failed write does.
 	Run func(*layered.Tx, Work) error
 
 	// Bytes is the length of the values that it adds. A batch of few bytes takes one sync instead of two.

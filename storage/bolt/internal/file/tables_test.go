@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -65,6 +66,25 @@ func testWhatATaskLeavesDependsOnItsError(t *testing.T, o Options) {
 			t.Errorf("%v: the task leaves %d values, and the other runs %d times; want %d and %d", tt.err, got, runs, tt.values, tt.runs)
 		}
 		wantValues(t, s, "ann", []byte("before"))
+	}
+}
+
+func TestATaskThatPanicsLeavesNothingAndTheOthersRunAgain(t *testing.T) {
+	s := mustOpen(t, newPath(t), testOptions())
+	before, _ := s.putTask([]byte("before"), "ann")
+	writes, _ := s.putTask([]byte("written"), "bob")
+	panics := Task{Run: func(tx *layered.Tx, w Work) error { panic(fmt.Sprint("a damaged page after ", writes.Run(tx, w))) }}
+	if got := s.together(t, before, panics); got[0] != nil || !errors.Is(got[1], storage.ErrDamaged) {
+		t.Errorf("got the outcomes %v, want nil and %v", got, storage.ErrDamaged)
+	}
+	wantValues(t, s, "ann", []byte("before"))
+	wantValues(t, s, "bob")
+}
+
+func TestReadGivesNoAdviceThatIsAboutARelay(t *testing.T) {
+	err := Read(t.Context(), t.TempDir(), testOptions(), func(*File) error { return nil })
+	if _, isRefusal := errors.AsType[*Refusal](err); isRefusal || !errors.Is(err, errNoFile) {
+		t.Errorf("reading a folder: got %v, want %v and no Refusal", err, errNoFile)
 	}
 }
 
