@@ -78,6 +78,7 @@ func TestTheSizeLimitRefusesInItsOwnName(t *testing.T) {
 	s.mustRemove(t, "ann", listIDs(t, s, "ann"))
 	s.mustAdd(t, []byte("new"), "ann")
 
+	s.awaitWriter(t)
 	s.file.Space().MapLimit = limit / 2 // a file that is above the limit already
 	s.mustAdd(t, make([]byte, limit), "ann")
 }
