@@ -353,10 +353,6 @@ const (
 func (f *File) KeepCompact(ctx context.Context, prepare func(context.Context)) {
 	ticks := time.NewTicker(checkEvery)
 	defer ticks.Stop()
-	f.keepCompact(ctx, prepare, ticks.C)
-}
-
-func (f *File) keepCompact(ctx context.Context, prepare func(context.Context), ticks <-chan time.Time) {
 	for free := freeChecks; ctx.Err() == nil; {
 		prepare(ctx)
 		switch mostly, err := f.isMostlyFree(ctx); {
@@ -367,7 +363,7 @@ func (f *File) keepCompact(ctx context.Context, prepare func(context.Context), t
 			f.compactAndLog(ctx)
 		}
 		select {
-		case <-ticks:
+		case <-ticks.C:
 			free++
 		case <-ctx.Done():
 		}

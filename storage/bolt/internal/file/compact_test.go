@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
@@ -42,47 +43,37 @@ func TestTheFileIsLockedWhileItIsReplaced(t *testing.T) {
 }
 
 func TestTheStoreIsCompactedWhenItWasMostlyFreeForADay(t *testing.T) {
-	path, o := newPath(t), testOptions()
-	s := mustOpen(t, path, o)
-	ctx, stop := context.WithCancel(t.Context())
-	ticks := make(chan time.Time)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		s.keepCompact(ctx, func(context.Context) {}, ticks)
-	}()
-	burst := func() {
-		var ids []string
-		for range 70 {
-			ids = append(ids, s.mustPut(t, make([]byte, 1<<20), "ann")...)
+	synctest.Test(t, func(t *testing.T) {
+		s := mustOpen(t, newPath(t), testOptions())
+		start := func() (stop func()) {
+			ctx, stop := context.WithCancel(t.Context())
+			go s.KeepCompact(ctx, func(context.Context) {})
+			synctest.Wait()
+			return stop
 		}
-		s.mustRemove(t, ids)
-	}
-	ticks <- time.Time{} // it has looked at the new store
-	burst()
-	large := fileBytes(t, path)
-	for range freeChecks {
-		if fileBytes(t, path) != large {
-			t.Fatal("the file was compacted too early")
+		burst := func() {
+			var keys []string
+			for range 70 {
+				keys = append(keys, s.mustPut(t, make([]byte, 1<<20), "ann")...)
+			}
+			s.mustRemove(t, keys)
 		}
-		ticks <- time.Time{}
-	}
-	ticks <- time.Time{}
-	if after := fileBytes(t, path); after > 10<<20 {
-		t.Errorf("the file has %d bytes", after)
-	}
-	stop()
-	<-done
-
-	burst()
-	ctx, stop = context.WithCancel(t.Context())
-	defer stop()
-	start := make(chan time.Time)
-	go s.keepCompact(ctx, func(context.Context) {}, start)
-	start <- time.Time{} // after the start
-	if after := fileBytes(t, path); after > 10<<20 {
-		t.Errorf("the file has %d bytes after a start", after)
-	}
+		wantSmall := func(when string, want bool) {
+			if size := fileBytes(t, s.path); (size <= 10<<20) != want {
+				t.Errorf("%s: the file has %d bytes; want it compacted: %v", when, size, want)
+			}
+		}
+		stop := start()
+		burst()
+		synctest.Sleep(23 * time.Hour)
+		wantSmall("after 23 hours", false)
+		synctest.Sleep(time.Hour)
+		wantSmall("after a day", true)
+		stop()
+		burst()
+		defer start()()
+		wantSmall("after a start", true)
+	})
 }
 
 func TestAStoreWhoseCopyCannotBeMappedIsNotCompacted(t *testing.T) {

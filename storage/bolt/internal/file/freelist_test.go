@@ -289,9 +289,10 @@ func TestFreeListChangesDuringABackupACheckAndACompaction(t *testing.T) {
 				}
 			})
 			s.outgrowArray(t)
-			wantFreeList(t, s, bbolt.FreelistMapType)
-			changed.Store(true)
+			s.between(t, func() { changed.Store(true) })
 			g.Wait()
+			must(t, s.CheckWriting(t.Context())) // a compaction that began before the growth has made a file with the array
+			wantFreeList(t, s, bbolt.FreelistMapType)
 			wantValues(t, s, "ann", body)
 			wantWhole(t, s)
 		})
