@@ -16,8 +16,8 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/internal/file"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
-	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
+	"github.com/holdmail/holdmail/storage/redo"
 )
 
 const pageBytes = pages.Size

@@ -19,9 +19,9 @@ import (
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
-	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 	"github.com/holdmail/holdmail/storage/clock"
 	"github.com/holdmail/holdmail/storage/disktest"
+	"github.com/holdmail/holdmail/storage/redo"
 )
 
 // mountDisk mounts a tmpfs of the given size. This needs root.

@@ -17,9 +17,9 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/internal/file"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
-	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/clock"
+	"github.com/holdmail/holdmail/storage/redo"
 )
 
 // harm is a way in which a disk damages a part of a file.

@@ -16,8 +16,8 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/internal/file"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
-	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 	"github.com/holdmail/holdmail/storage/clock"
+	"github.com/holdmail/holdmail/storage/redo"
 )
 
 // The tests of the redo log share a workload that has each kind of small change, and compare what stores serve.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/file"
-	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
+	"github.com/holdmail/holdmail/storage/redo"
 )
 
 // A file without other free pages takes some of the first log's, so one later log needs a place of its own.

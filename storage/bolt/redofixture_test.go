@@ -16,8 +16,8 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/overlay"
-	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 	"github.com/holdmail/holdmail/storage/clock"
+	"github.com/holdmail/holdmail/storage/redo"
 )
 
 // loggedBody is small enough for a record of several blocks, and large enough for a bucket of its own.

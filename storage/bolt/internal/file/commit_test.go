@@ -11,7 +11,7 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
-	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
+	"github.com/holdmail/holdmail/storage/redo"
 )
 
 // The bound for the pages of an overlay is four times its size, and must not be applied to the log itself.

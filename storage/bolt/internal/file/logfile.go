@@ -11,7 +11,7 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 	"github.com/holdmail/holdmail/storage/bolt/internal/overlay"
-	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
+	"github.com/holdmail/holdmail/storage/redo"
 )
 
 // readRedo returns the changes in the log of a file that was not closed in order, or nil if it has no log. f reads the

@@ -12,8 +12,8 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
-	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
+	"github.com/holdmail/holdmail/storage/redo"
 )
 
 // A small batch is one record in the redo log, and takes one sync. Its changes stay in the overlay, through which

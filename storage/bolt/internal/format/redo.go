@@ -9,8 +9,8 @@ import (
 
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
-	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
+	"github.com/holdmail/holdmail/storage/redo"
 )
 
 // The redo log is the only value of RedoBucket, so bbolt never moves it. It begins with the second page of that leaf.

@@ -15,10 +15,10 @@ import (
 	"github.com/holdmail/holdmail/storage"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
-	"github.com/holdmail/holdmail/storage/bolt/internal/redo"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 	"github.com/holdmail/holdmail/storage/internal/age"
 	"github.com/holdmail/holdmail/storage/internal/ids"
+	"github.com/holdmail/holdmail/storage/redo"
 )
 
 // Options say what the old store may not know.

@@ -7,6 +7,9 @@
 // new, and whole. That tells a torn record, which nobody was told of, from a damaged one.
 //
 // The package knows neither bbolt nor what the records contain.
+//
+// This package is a part of the program holdmail. To choose a relay's store, begin with
+// [github.com/holdmail/holdmail/appliance/config].
 package redo
 
 import (
