@@ -11,6 +11,7 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/guard"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
+	"github.com/holdmail/holdmail/storage/bolt/internal/pagecache"
 )
 
 // putBody writes a large or shared body and its owners into a bucket of its own.
@@ -70,7 +71,7 @@ func (l *recordLog) body(key []byte, r format.Record) ([]byte, error) {
 	}
 	body := make([]byte, 0, size)
 	for n := range last + 1 {
-		body = append(body, b.Get(format.PieceKey(n))...)
+		body = append(body, pagecache.ReadAhead(b.Get(format.PieceKey(n)))...)
 	}
 	if len(body) != size {
 		return nil, fmt.Errorf("a body has %d of %d bytes: %w", len(body), size, storage.ErrDamaged)
@@ -142,7 +143,7 @@ func (b largeBody) read(n int, buf *[format.PieceBytes]byte) (piece []byte, err 
 		if len(v) == 0 {
 			return fmt.Errorf("a body without its piece %d: %w", n, storage.ErrDamaged)
 		}
-		piece = buf[:copy(buf[:], v)]
+		piece = buf[:copy(buf[:], pagecache.ReadAhead(v))]
 		return nil
 	})
 	return piece, err
@@ -174,7 +175,7 @@ func (l *recordLog) checkBodyBucket(key []byte, r format.Record) (err error) {
 			return nil
 		}
 		size += len(v)
-		return check.Add(v)
+		return check.Add(pagecache.ReadAhead(v))
 	})
 	if err == nil && size != int(r.Size) {
 		err = format.ErrBody

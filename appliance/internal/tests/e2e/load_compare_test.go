@@ -60,14 +60,15 @@ func rates() []comparison {
 	}
 	disks := func(m measurement) map[string]measurement { return map[string]measurement{onFile: m, onCard: m} }
 	card := func(m measurement) map[string]measurement { return map[string]measurement{onCard: m} }
-	large := largeStores{}
+	large := largeStore()
 	return []comparison{
 		{"deposits of 1 KiB, 16 connections", all(depositRate(1<<10, 16, 10_000), depositRate(1<<10, 16, usualMail))},
-		{"deposits of 1 KiB, 16 connections, large store (800 mailboxes)", card(large.under(depositRate(1<<10, 16, 800)))},
+		{"deposits of 1 KiB, 16 connections, large store", card(large.deposits(16, 6400, perSecond))},
+		{"deposits of 1 KiB, 16 connections, a family's store", card(familyStore().deposits(16, 6400, perSecond))},
 		{"deposits of 1 KiB, one connection", all(depositRate(1<<10, 1, 2000), depositRate(1<<10, 1, 160))},
 		{"deposits of 256 KiB, 16 connections", fast(depositRate(256<<10, 16, 1000))},
 		{"pickups, 16 connections", all(pickupRate(16, 3000), pickupRate(16, 1280))},
-		{"pickups, 16 connections, large store (800 mailboxes)", card(large.under(pickupRate(16, 640)))},
+		{"pickups, 16 connections, large store", card(large.under(pickupRate(16, 640)))},
 		{"read of 1,000 waiting messages", disks(readRate(1000))},
 		{"pull of 500 waiting webhooks", disks(pullRate(500))},
 		{"live webhooks, 16 senders", all(liveRate(16, 2000), liveRate(16, 320))},
@@ -78,12 +79,15 @@ func rates() []comparison {
 // costs returns the rows where less is better.
 func costs() []comparison {
 	command := func(m measurement) map[string]measurement { return map[string]measurement{ofCommands: m} }
-	crowded := &crowdedStore{}
+	crowded := crowdedStore()
 	return []comparison{
 		{"memory when idle, MiB", map[string]measurement{onFile: idleMemory}},
 		{"lone webhooks, ms until the program", map[string]measurement{onFile: loneDelay(100), onCard: loneDelay(20)}},
-		{"longest wait of a sender, 5,000 mailboxes, one connection, ms", map[string]measurement{onCard: crowded.longestWait(1, 300)}},
-		{"longest wait of a sender, 5,000 mailboxes, 16 connections, ms", map[string]measurement{onCard: crowded.longestWait(16, 800)}},
+		{"longest wait of a sender, 5,000 mailboxes, one connection, ms", map[string]measurement{onCard: crowded.deposits(1, 1200, longestMillis)}},
+		{"longest wait of a sender, 5,000 mailboxes, 16 connections, ms", map[string]measurement{onCard: crowded.deposits(16, 3200, longestMillis)}},
+		{"longest wait of a sender, large store, 16 connections, ms", map[string]measurement{onCard: largeStore().deposits(16, 6400, longestMillis)}},
+		{"cold fetch of 30 MB, requests to the card for each MB", map[string]measurement{onCard: coldReads(30, fetchAll)}},
+		{"cold backup of 30 MB, requests to the card for each MB", map[string]measurement{onCard: coldReads(30, backUp)}},
 		{"live webhooks, 16 senders, KB that pull writes", map[string]measurement{onFile: liveWrites(16, 2000), onCard: liveWrites(16, 320)}},
 		{"live webhooks, one sender, KB that pull writes", map[string]measurement{onFile: liveWrites(1, 500), onCard: liveWrites(1, 60)}},
 		{"live webhooks, 16 senders, µs of pull's processor time", map[string]measurement{onFile: liveCost(16, 2000, microseconds)}},
@@ -119,8 +123,8 @@ func TestCompare(t *testing.T) {
 	}
 	fmt.Printf("\nMedians of %d rounds. %d processors. A sync of the disk takes %.2f ms, and the check of a signature %d µs.\n",
 		roundsOn(t, onFile), runtime.NumCPU(), syncTime(t).Seconds()*1000, verifyTime(t).Microseconds())
-	fmt.Printf("The rows %q have %d rounds on a model of an SD card: %v for each scattered write, and %d MB/s.\n",
-		onCard, roundsOn(t, onCard), faultdisk.ScatteredWriteTime, faultdisk.BytesPerSecond/1_000_000)
+	fmt.Printf("The rows %q have %d rounds on a model of an SD card: %v for each scattered write, %d MB/s, and %d reads a second.\n",
+		onCard, roundsOn(t, onCard), faultdisk.ScatteredWriteTime, faultdisk.BytesPerSecond/1_000_000, time.Second/faultdisk.ReadTime)
 	fmt.Println("A ratio differs beyond its noise if its range, from the lowest to the highest round, does not include 1.")
 	fmt.Print(rateTable(rateRows), costTable(costRows), writesTable(rateRows), manualTable(rateRows))
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/internal/diskspace"
 	"github.com/holdmail/holdmail/storage/bolt/internal/format"
 	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
+	"github.com/holdmail/holdmail/storage/bolt/internal/pagecache"
 	"github.com/holdmail/holdmail/storage/clock"
 )
 
@@ -347,7 +348,7 @@ func (c *copier) add(to *bbolt.Bucket, from layered.Tree, key, value []byte) err
 	}
 	return from.Bucket(key).ForEach(func(k, v []byte) error {
 		c.count(len(k) + len(v))
-		return body.Put(k, v)
+		return body.Put(k, pagecache.ReadAhead(v))
 	})
 }
 

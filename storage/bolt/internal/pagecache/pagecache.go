@@ -74,6 +74,20 @@ func cachedPages(f *os.File) (n int, err error) {
 	return n, nil
 }
 
+// ReadAhead asks the system to read a large value of a mapped file in one request, and returns the value. bbolt turns
+// reading ahead off, so the disk would get one request for each page. The next piece of a body usually follows, and is
+// read too.
+func ReadAhead(value []byte) []byte {
+	if len(value) > 2*pages.Size {
+		start := uintptr(unsafe.Pointer(&value[0])) &^ uintptr(os.Getpagesize()-1)
+		unix.Syscall(unix.SYS_MADVISE, start, uintptr(readAheadBytes), unix.MADV_WILLNEED) // it is only advice
+	}
+	return value
+}
+
+// readAheadBytes is what Linux reads ahead by default.
+const readAheadBytes = 128 << 10
+
 // FirstPages are the two pages of the file with which each transaction begins. bbolt reads them while it
 // holds its locks, and after a fault it would keep them for ever.
 type FirstPages []byte

@@ -11,17 +11,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The speed of a Card. Class A1 promises 500 random writes and 10 MB of sequential writes a second.
+// The speed of a Card. Class A1 promises 1,500 random reads, 500 random writes and 10 MB of sequential writes a second.
 const (
+	ReadTime           = time.Second / 1500
 	ScatteredWriteTime = 2 * time.Millisecond
 	BytesPerSecond     = 10_000_000
 )
 
-// Counts is what was written to a Card.
+// Counts is what a Card has been asked to do.
 type Counts struct {
 	Scattered int64 // A write is scattered if it follows a flush, or does not begin where the last one ended.
 	Bytes     int64
 	Flushes   int64 // A flush counts only if something was written since the last one.
+	Reads     int64 // Each request counts, whatever its size.
 }
 
 // Add adds other to c.
@@ -29,22 +31,23 @@ func (c *Counts) Add(other Counts) {
 	c.Scattered += other.Scattered
 	c.Bytes += other.Bytes
 	c.Flushes += other.Flushes
+	c.Reads += other.Reads
 }
 
 // Card is a model of the slowest SD card of class A1. It serves one request at a time. A write takes the time for its
-// bytes, and ScatteredWriteTime more if it is scattered. Reads and flushes take no time.
+// bytes, and ScatteredWriteTime more if it is scattered. A read takes ReadTime, and a flush no time.
 //
 // A Card is slow only during Measure, so that a test can fill it quickly.
 type Card struct {
 	Dir string // The disk is mounted here.
 
-	mu        sync.Mutex // guards the rest, and is held for the time of a write
+	mu        sync.Mutex // guards the rest, and is held for the time of a request
 	content   Content
 	slow      bool
 	counts    Counts
 	unflushed bool
 	end       int64         // The last write ended here.
-	overslept time.Duration // A timer may be a millisecond late, so the next write is shorter by this much.
+	overslept time.Duration // A timer may be a millisecond late, so the next request is shorter by this much.
 }
 
 // NewCard mounts a Card with a new ext4. Both exist until the test ends.
@@ -84,6 +87,8 @@ func (c *Card) restart(slow bool) Counts {
 func (c *Card) read(to []byte, at int64) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	defer c.wait(time.Now(), ReadTime)
+	c.counts.Reads++
 	return c.content.read(to, at)
 }
 
@@ -99,6 +104,11 @@ func (c *Card) write(data []byte, at int64) {
 	c.counts.Bytes += size
 	c.unflushed, c.end = true, at+size
 	c.content.write(data, at)
+	c.wait(start, takes)
+}
+
+// wait returns when a request has taken its time.
+func (c *Card) wait(start time.Time, takes time.Duration) {
 	if c.slow {
 		done := start.Add(takes - c.overslept)
 		time.Sleep(time.Until(done))
