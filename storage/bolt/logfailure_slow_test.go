@@ -285,7 +285,7 @@ func newScatteredOverlay(t *testing.T, disk string) (s *Store, want map[string]i
 func TestAScatteredOverlayIsCommittedOnAFullDisk(t *testing.T) {
 	for _, name := range []string{"a stop", "a kill", "a probe"} {
 		t.Run(name, func(t *testing.T) {
-			disk := mountDisk(t, 40<<20)
+			disk := mountDisk(t, 64<<20)
 			s, want := newScatteredOverlay(t, disk)
 			path := s.file.Path()
 			if name == "a kill" {

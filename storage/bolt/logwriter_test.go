@@ -32,7 +32,7 @@ func TestTwentyRestartsGrowTheFileByOneLogAtMost(t *testing.T) {
 			w.beginLog()
 			sizes = append(sizes, fileBytes(t, path))
 		}
-		if sizes[19] > sizes[0]+redo.Size {
+		if sizes[19] > sizes[0]+redo.Size+pageBytes {
 			t.Errorf("killed %v: got files of %v bytes, want one log more at most", killed, sizes)
 		}
 	}

@@ -114,11 +114,11 @@ func TestOpenRefuses(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer db.Close()
-			if err := db.Update(func(tx *bbolt.Tx) error { return tx.Bucket(format.HeadBucket).Put(format.SchemaKey, []byte("12")) }); err != nil {
+			if err := db.Update(func(tx *bbolt.Tx) error { return tx.Bucket(format.HeadBucket).Put(format.SchemaKey, []byte("13")) }); err != nil {
 				t.Fatal(err)
 			}
 			return path
-		}, "version 12, and this holdmail reads version 11"},
+		}, "version 13, and this holdmail reads version 12"},
 		{"a truncated store", func(t *testing.T) string {
 			path := newStoreFile(t, false)
 			if err := os.Truncate(path, 5*pageBytes); err != nil {

@@ -181,7 +181,10 @@ func TestARecordHasFourKindsOfChanges(t *testing.T) {
 }
 
 // Each tool must find all that is in the log.
-func TestOpenVersion11(t *testing.T) {
+func TestOpenVersion11(t *testing.T) { testOpenWithLog(t, "version11-crashed.db.gz") }
+func TestOpenVersion12(t *testing.T) { testOpenWithLog(t, "version12-crashed.db.gz") }
+
+func testOpenWithLog(t *testing.T, fixture string) {
 	for name, prepare := range map[string]func(t *testing.T, path string) string{
 		"Open": func(_ *testing.T, path string) string { return path },
 		"CopyFile": func(t *testing.T, path string) string {
@@ -202,7 +205,7 @@ func TestOpenVersion11(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := openLater(t, prepare(t, unpack(t, "version11-crashed.db.gz", t.TempDir())), time.Minute)
+			s := openLater(t, prepare(t, unpack(t, fixture, t.TempDir())), time.Minute)
 			wantLoggedChanges(t, s)
 			must(t, s.Close())
 			isVersion10 := func(line string) bool { return strings.HasPrefix(line, `holdmail/"schema" = 3130 `) }

@@ -53,12 +53,13 @@ func (p pagePool) read(t testing.TB, path string, size int) (found [][]byte) {
 func liveHistory(t *testing.T, o Options, seed uint64) (all []moment) {
 	r, now := rand.New(rand.NewPCG(seed, 1)), clock.NewFake(time.Now())
 	o.Clock = now
-	path := t.TempDir() + "/holdmail.db"
-	s := mustOpen(t, path, o)
 	size := 1 << 20
 	if o.isLogged() {
-		size += 512 << 10 // the log
+		o.tuning.RedoBytes = 512 << 10 // a longer one would only make the copies larger
+		size += o.tuning.RedoBytes
 	}
+	path := t.TempDir() + "/holdmail.db"
+	s := mustOpen(t, path, o)
 	mail, waiting, pool := map[string][]byte{}, []string{}, pagePool{}
 	for i := range 40 {
 		if i%3 == 0 {

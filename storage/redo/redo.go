@@ -19,7 +19,7 @@ import (
 
 const (
 	// Size is the length of the largest log in bytes.
-	Size = 1 << 20
+	Size = 2 << 20
 	// BlockBytes is the unit in which a log is written. Its offset and its length are multiples of it.
 	BlockBytes = 4096
 )

@@ -11,8 +11,7 @@ import (
 // Copies has the pages of a mapped file that bbolt will read when it makes some changes. With them, the changes can be
 // made even if the disk has damaged these pages meanwhile. The zero value has none.
 type Copies struct {
-	pages    map[ID][]byte
-	replaced map[ID]bool // those that bbolt will write anew
+	pages map[ID][]byte
 }
 
 // maxCopies limits the memory of Copies to 2 MiB.
@@ -22,9 +21,6 @@ var errTooMany = errors.New("too many pages to copy")
 
 // Len returns the number of pages.
 func (c *Copies) Len() int { return len(c.pages) }
-
-// Replaced returns the number of branches and leaves that lead to one of the keys.
-func (c *Copies) Replaced() int { return len(c.replaced) }
 
 // AddPath copies the pages that lead to a key. For a key that is to be removed, it also copies the page before and the
 // page behind each of them, because bbolt may join them. After an error, some are missing.
@@ -43,7 +39,7 @@ func (c *Copies) AddPath(file []byte, root ID, key []byte, isRemoved bool) error
 			}
 			before, behind = p.beside(key, left, right)
 		}
-		if c.replaced[id] = true; p.leaf {
+		if p.leaf {
 			return nil
 		}
 		id = p.child(p.search(key))
@@ -106,7 +102,7 @@ func (c *Copies) AddToFree(file []byte, root ID) error {
 
 func (c *Copies) addBytes(id ID, run []byte) error {
 	if c.pages == nil {
-		c.pages, c.replaced = map[ID][]byte{}, map[ID]bool{}
+		c.pages = map[ID][]byte{}
 	}
 	for ; len(run) >= Size; id, run = id+1, run[Size:] {
 		switch {

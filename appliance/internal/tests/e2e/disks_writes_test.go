@@ -47,7 +47,7 @@ func depositsOnACard(t *testing.T, size, n int) (flushes, bytes float64) {
 // The deposits fill the redo log more than once, so the commits that empty it count.
 func TestALoneDepositCostsOneFlush(t *testing.T) {
 	t.Parallel()
-	if flushes, bytes := depositsOnACard(t, 1<<10, 600); flushes > 1.1 || bytes > 6500 {
+	if flushes, bytes := depositsOnACard(t, 1<<10, 1100); flushes > 1.1 || bytes > 6500 {
 		t.Errorf("a deposit costs %.2f flushes and %.0f bytes, want at most 1.1 and 6500", flushes, bytes)
 	}
 }
@@ -61,7 +61,7 @@ func TestALargeBodyIsWrittenOnce(t *testing.T) {
 }
 
 // Release 12 took 23 flushes and 307,200 bytes for the first step, 8 and 360,448 for the last, and nothing for the others.
-// The limits leave room for the metadata of ext4, which the kernel may write back at any time, but not for the 512 KiB of a log.
+// The limits leave room for the metadata of ext4, which the kernel may write back at any time, but not for the 2 MiB of a log.
 func TestAnIdleRelayWritesLittle(t *testing.T) {
 	t.Parallel()
 	card, h := untimedCard(t), newHomeComputer(t, "HOLDMAIL_DISK_FLOOR=0")

@@ -246,7 +246,7 @@ func (f *File) commitAnyway(tx *layered.Tx, _ Work) error {
 // saveBatch is save, and notes what the batch says about the next ones.
 func (w *writer) saveBatch(tx *layered.Tx, tasks []*task, needed int64) error {
 	began := time.Now()
-	if err := w.save(tx, len(tasks), needed); err != nil {
+	if err := w.save(tx, needed); err != nil {
 		return err
 	}
 	w.expectCallers(tasks, time.Since(began))
@@ -256,9 +256,9 @@ func (w *writer) saveBatch(tx *layered.Tx, tasks []*task, needed int64) error {
 
 // save makes the changes of some tasks in tx durable: by a record if it can, and else by a commit. They need
 // the given number of pages.
-func (w *writer) save(tx *layered.Tx, tasks int, needed int64) error {
+func (w *writer) save(tx *layered.Tx, needed int64) error {
 	f := w.file
-	if logged, err := w.tryRecord(tx, tasks); logged || err != nil {
+	if logged, err := w.tryRecord(tx); logged || err != nil {
 		return err
 	}
 	if tx.Collects() {

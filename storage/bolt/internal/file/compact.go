@@ -146,7 +146,7 @@ func (c *compaction) create() (err error) {
 	if err = errors.Join(copyModeAndOwner(f, c.old), f.Close()); err == nil {
 		o := liveOptions()
 		o.OpenFile, o.Logger = openInto(&c.file, c.live.opts.OpenFile), c.errors
-		o.FreelistType = freeListFor(c.space.Size() - c.space.FreeBytes())
+		o.FreelistType = c.live.opts.freeListFor(c.space.Size() - c.space.FreeBytes())
 		c.to, err = bbolt.Open(c.name, 0o600, o)
 	}
 	if err != nil {

@@ -38,6 +38,7 @@ type Tuning struct {
 	RedoPause     time.Duration // the least time from the end of a log to the next
 	RepairPause   time.Duration // the time between two attempts to open the file again
 	MaxMappedCopy int64         // the most bytes of a copy that is not streamed
+	MaxArrayBytes int64         // the largest file for which bbolt keeps the free pages in an array
 
 	OpenFile  func(name string, flag int, mode os.FileMode) (*os.File, error) // opens the file for writing
 	Compacted func(from, to *bbolt.DB)                                        // is called before a new file takes the place of the old one
@@ -52,6 +53,7 @@ func (o Options) withDefaults() Options {
 	o.RedoPause = cmp.Or(o.RedoPause, redoPause)
 	o.RepairPause = cmp.Or(o.RepairPause, repairPause)
 	o.MaxMappedCopy = cmp.Or(o.MaxMappedCopy, maxMappedCopy())
+	o.MaxArrayBytes = cmp.Or(o.MaxArrayBytes, maxArrayBytes)
 	return o
 }
 

@@ -9,15 +9,15 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
 
-// maxArrayBytes is the largest file for which bbolt keeps the free pages in an array.
-const maxArrayBytes = 16 << 20
+// maxArrayBytes is the usual Tuning.MaxArrayBytes.
+const maxArrayBytes = 256 << 20
 
 // freeListFor returns how bbolt should keep the free pages of a file in memory. The file is the same either way.
 //
 // The array hands out the lowest free pages, so more pages of a commit are neighbours, which a card writes in one go. But
 // each commit copies the array, and each large body searches it. The map takes the same time for any number of pages.
-func freeListFor(fileBytes int64) bbolt.FreelistType {
-	if fileBytes <= maxArrayBytes {
+func (o Tuning) freeListFor(fileBytes int64) bbolt.FreelistType {
+	if fileBytes <= o.MaxArrayBytes {
 		return bbolt.FreelistArrayType
 	}
 	return bbolt.FreelistMapType

@@ -17,7 +17,7 @@ import (
 // The step that takes the file beyond the array also fills the disk.
 func TestFreeListChangesOnAFullDisk(t *testing.T) {
 	disk := t.TempDir()
-	must(t, unix.Mount("holdmail-test", disk, "tmpfs", 0, fmt.Sprint("size=", maxArrayBytes+512<<10)))
+	must(t, unix.Mount("holdmail-test", disk, "tmpfs", 0, fmt.Sprint("size=", arrayBytes+512<<10)))
 	t.Cleanup(func() { must(t, unix.Unmount(disk, unix.MNT_DETACH)) })
 	s := mustOpen(t, filepath.Join(disk, "holdmail.db"), testOptions())
 	fill := func() (all []string) {

@@ -62,7 +62,7 @@ func wantFreeList(t *testing.T, s *fake, want bbolt.FreelistType) {
 // outgrowArray deposits a body for bob that makes the file too large for the array.
 func (s *fake) outgrowArray(t *testing.T) (ids []string) {
 	t.Helper()
-	return s.mustPut(t, make([]byte, maxArrayBytes), "bob")
+	return s.mustPut(t, make([]byte, arrayBytes), "bob")
 }
 
 func TestFreeListFollowsTheSizeOfTheFile(t *testing.T) {
@@ -170,7 +170,7 @@ func TestChangeOfTheFreeListKeepsAFileThatWasRemoved(t *testing.T) {
 	path := newPath(t)
 	s := mustOpen(t, path, testOptions())
 	small := s.mustPut(t, []byte("hello"), "ann")
-	large, _ := s.putTask(make([]byte, maxArrayBytes), "bob")
+	large, _ := s.putTask(make([]byte, arrayBytes), "bob")
 	s.between(t, func() {})
 	s.replacing.RLock() // the change waits for this reader
 	before := s.batches.Load()
@@ -239,7 +239,7 @@ func TestStoreRecoversIfTheListOfFreePagesCannotBeWritten(t *testing.T) {
 	readOnly, err := os.Open(path)
 	must(t, err)
 	defer readOnly.Close()
-	large := make([]byte, maxArrayBytes)
+	large := make([]byte, arrayBytes)
 	var errDup error
 	_, err = s.put(t.Context(), large, "bob", func(tx *layered.Tx) {
 		tx.OnDurable(func() { errDup = unix.Dup3(int(readOnly.Fd()), int(s.dbFile.Fd()), unix.O_CLOEXEC) })

@@ -27,8 +27,11 @@ func must(t testing.TB, err error) {
 
 func noProgress(int64) {}
 
+// arrayBytes is the Tuning.MaxArrayBytes of the tests.
+const arrayBytes = 16 << 20
+
 func testOptions() Options {
-	return Options{Clock: clock.NewFake(time.Now()), DiskTimeout: 10 * time.Minute}
+	return Options{Clock: clock.NewFake(time.Now()), DiskTimeout: 10 * time.Minute, MaxArrayBytes: arrayBytes}
 }
 
 func withoutLog(o Options) Options {

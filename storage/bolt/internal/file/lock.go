@@ -61,14 +61,14 @@ func openInto(f **os.File, open openFunc) openFunc {
 	}
 }
 
-// openCurrent opens a file for writing.
-func openCurrent(path string, openFile openFunc) (*bbolt.DB, error) {
+// openCurrent opens the file for writing, and sets dbFile.
+func (f *File) openCurrent() (*bbolt.DB, error) {
 	o := liveOptions()
-	o.OpenFile = openFile
-	if st, err := os.Stat(path); err == nil { // bbolt reports why it fails
-		o.FreelistType = freeListFor(st.Size())
+	o.OpenFile = openInto(&f.dbFile, f.opts.OpenFile)
+	if st, err := os.Stat(f.path); err == nil { // bbolt reports why it fails
+		o.FreelistType = f.opts.freeListFor(st.Size())
 	}
-	return openLocked(path, o)
+	return openLocked(f.path, o)
 }
 
 // openLocked opens a file. While it waits for the file's lock, a restore or a compaction may put another file at

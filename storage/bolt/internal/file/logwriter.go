@@ -24,13 +24,9 @@ const (
 	// written twice.
 	smallBatchBytes, smallTaskBytes = 16 << 10, 4 << 10
 
-	// The load of an overlay counts each page that its commit replaces, and a third of the new pages, of which more are
-	// neighbours on the disk. Callers wait for that commit, so the load is at most batchLoad, and taskLoad more for each
-	// task of the batch. That is a few times the load of a commit of the batch alone.
-	batchLoad, taskLoad = 24, 3
-
-	// usualRedoBytes is the length of the log. A caller may have to wait until that much is written.
-	usualRedoBytes = 512 << 10
+	// usualRedoBytes is the length of the log. A longer one lets more deposits share each leaf that its commit writes, but a
+	// caller may have to wait for that commit.
+	usualRedoBytes = redo.Size
 
 	// redoPause is the usual Tuning.RedoPause.
 	redoPause = time.Minute
@@ -72,9 +68,9 @@ func (w *writer) endRedo() {
 
 // tryRecord writes the changes of tx to the log, and reports whether they are on the disk. Without an error, the caller
 // can commit them instead.
-func (w *writer) tryRecord(tx *layered.Tx, tasks int) (logged bool, err error) {
+func (w *writer) tryRecord(tx *layered.Tx) (logged bool, err error) {
 	f, record, commit := w.file, tx.Record(), uint64(tx.ID())
-	if record == nil || !f.redo.writer.HasRoom(commit, record) || !w.hasRoomForCommit(tx, tasks) {
+	if record == nil || !f.redo.writer.HasRoom(commit, record) || !w.hasRoomForCommit(tx) {
 		return false, nil
 	}
 	defer w.space.Watch.Begin(int64(len(record)))()
@@ -89,12 +85,9 @@ func (w *writer) tryRecord(tx *layered.Tx, tasks int) (logged bool, err error) {
 	return true, nil
 }
 
-// hasRoomForCommit reports whether a later commit of the overlay will be short, and will find its pages even if the disk
-// is full by then. Such a commit leaves the free space for removals alone.
-func (w *writer) hasRoomForCommit(tx *layered.Tx, tasks int) bool {
-	if replaced, added := tx.Load(); replaced+added/3 > batchLoad+tasks*taskLoad {
-		return false
-	}
+// hasRoomForCommit reports whether a later commit of the overlay will find its pages even if the disk is full by then. Such
+// a commit leaves the free space for removals alone.
+func (w *writer) hasRoomForCommit(tx *layered.Tx) bool {
 	return w.space.CheckDisk(0) == nil && w.space.Grow(tx.MaxPages()*pageBytes+readyBytes) == nil
 }
 

@@ -82,7 +82,7 @@ func (f *File) open(load Load) (err error) {
 		return err
 	}
 	err = guard.Do(func() (err error) {
-		f.db, err = openCurrent(f.path, openInto(&f.dbFile, f.opts.OpenFile))
+		f.db, err = f.openCurrent()
 		return err
 	})
 	if err != nil {

@@ -27,7 +27,7 @@ func mapBytesFor(fileBytes, limit int64) int64 {
 func (w *writer) refitIfGrown() {
 	db, size := w.file.db, w.space.Size()
 	mapped, wanted := layered.MappedBytes(db), mapBytesFor(size, w.space.MapLimit)
-	listFits := db.FreelistType == bbolt.FreelistMapType || size <= maxArrayBytes
+	listFits := db.FreelistType == bbolt.FreelistMapType || size <= w.file.opts.MaxArrayBytes
 	fits := listFits && wanted <= mapped
 	if fits || size == w.misfitSize || w.broken.Load() != nil {
 		return
@@ -48,7 +48,7 @@ func (w *writer) refit(mapBytes int64) error {
 		return err
 	}
 	o := boltOptions()
-	o.FreelistType, o.InitialMmapSize = freeListFor(w.space.Size()), int(mapBytes)
+	o.FreelistType, o.InitialMmapSize = f.opts.freeListFor(w.space.Size()), int(mapBytes)
 	db, dbFile, err := openAgain(f.dbFile, f.path, o)
 	if errors.Is(err, errLockLost) {
 		return w.setBroken(err)

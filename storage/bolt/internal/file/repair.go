@@ -196,7 +196,7 @@ func (f *File) reopen() error {
 }
 
 func (f *File) openAgain(before os.FileInfo) error {
-	db, err := openCurrent(f.path, openInto(&f.dbFile, f.opts.OpenFile))
+	db, err := f.openCurrent()
 	if err != nil {
 		return err
 	}

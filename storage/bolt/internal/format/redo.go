@@ -1,7 +1,6 @@
 package format
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -46,7 +45,12 @@ func HasRedo(head layered.Tree) bool {
 	if !head.Exists() {
 		return false
 	}
-	return string(head.Get(SchemaKey)) == strconv.Itoa(RedoVersion) || head.Get(RedoKey) != nil
+	return isRedoVersion(head.Get(SchemaKey)) || head.Get(RedoKey) != nil
+}
+
+func isRedoVersion(text []byte) bool {
+	version, _ := strconv.Atoi(string(text))
+	return version > Version && version <= RedoVersion
 }
 
 // RedoOffset returns where the log is in the file. It does not read the page that leads to it.
@@ -72,7 +76,7 @@ func DeleteRedo(tx *layered.Tx) error {
 
 // WithoutRedo changes the values of a head to those of a file without the log. It reports whether they were others.
 func WithoutRedo(head map[string][]byte) bool {
-	if !bytes.Equal(head[string(SchemaKey)], strconv.AppendInt(nil, RedoVersion, 10)) {
+	if !isRedoVersion(head[string(SchemaKey)]) {
 		return false
 	}
 	delete(head, string(RedoKey))

@@ -63,7 +63,8 @@ import (
 const Version = 10
 
 // RedoVersion is the version of a file that has a redo log, which older programs would miss. It is Version otherwise.
-const RedoVersion = 11
+// Version 11 is like 12, with a log of at most 1 MiB.
+const RedoVersion = 12
 
 // The names of the buckets, and the keys of the head.
 var (

@@ -161,11 +161,6 @@ func (tx *Tx) endDurable() {
 	}
 }
 
-// Load returns what a commit of the overlay will write: the pages that it replaces, and those that it adds.
-func (tx *Tx) Load() (replaced, added int) {
-	return tx.over.copies.Replaced(), int(tx.over.addedBytes / pages.Size)
-}
-
 // MaxPages returns how many free pages a commit of the overlay needs at most. bbolt splits a page when it is half full,
 // and leaves a page nearly empty only before a value that fills the next to that mark. So two pages in a row have at
 // least half a page of what was there and what is added.
