@@ -17,7 +17,16 @@ type Contents struct {
 // Read returns the records that follow a commit, or those of a later commit if the log has any. What the disk cannot
 // deliver counts as damaged. With a nil secret, the checksums are ignored.
 func Read(f io.ReaderAt, p Place, secret []byte, commit uint64) Contents {
-	log := readSectors(f, p, secret)
+	return read(readSectors(f, p, secret), commit, false)
+}
+
+// ReadUnsynced is Read for a log that was not synced after each record. A power cut can then leave a record behind one that
+// is torn or was never written. The records end at such a gap, which is not a loss.
+func ReadUnsynced(f io.ReaderAt, p Place, secret []byte, commit uint64) Contents {
+	return read(readSectors(f, p, secret), commit, true)
+}
+
+func read(log []sector, commit uint64, endsAtGap bool) Contents {
 	for _, s := range log {
 		commit = max(commit, s.record.commit)
 	}
@@ -27,7 +36,11 @@ func Read(f io.ReaderAt, p Place, secret []byte, commit uint64) Contents {
 		if i < end || s.record.bytes == 0 || s.record.commit != commit {
 			continue
 		}
-		// A record is begun only when all before it are on the disk.
+		followsGap := torn || slices.ContainsFunc(log[end:max(end, s.record.first)], func(o sector) bool { return o.whole })
+		if followsGap && endsAtGap {
+			return c
+		}
+		// A synced record is begun only when all before it are on the disk.
 		c.Lost = c.Lost || torn || s.record.first != end
 		own := log[s.record.first:s.record.end()]
 		content, whole := join(own, s.record)

@@ -1,4 +1,4 @@
-// Package redo is a log of fixed size inside another file. Adding a record takes one write, and the caller's sync.
+// Package redo is a log of fixed size, which may be inside another file. Adding a record takes one write, and the caller's sync.
 //
 // Each record names the commit that it follows. A commit therefore empties the log without a write: the first record
 // after it is written to the start again.
@@ -76,7 +76,8 @@ func (w *Writer) HasRoom(commit uint64, content []byte) bool {
 }
 
 // Append writes a record, which is not empty and for which there is room. The caller syncs the file before it writes the
-// next. After an error of either, the record may be in the log or not, and the log must get no other.
+// next, or reads the log with ReadUnsynced. After an error of Append or of the sync, the record may be in the log or not, and the log
+// must get no other.
 func (w *Writer) Append(f io.WriterAt, commit uint64, content []byte) error {
 	r := w.next(commit, content)
 	w.commit, w.end = commit, r.end()

@@ -133,6 +133,33 @@ func TestATornRecordIsNoLoss(t *testing.T) {
 	}
 }
 
+func TestUnsyncedRecordsEndAtTheFirstGapWithoutALoss(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for round := range 300 {
+		w, before := newLog()
+		add(t, w, before, 1, []int{1 + random.IntN(5000), 9000, 100}[:random.IntN(4)]...)
+		all := add(t, w, before, 2, []int{1 + random.IntN(5000), 100}[:random.IntN(3)]...)
+		want, after, kept := len(all), slices.Clone(before), random.Float64()
+		for isWhole := true; len(all) < 5; {
+			first, length := 0, 1+random.IntN(5000)
+			if len(all) > 0 {
+				first = w.end
+			}
+			all = append(all, add(t, w, after, 2, length)...)
+			for i := first; i < w.end && random.Float64() > kept; i++ {
+				copy(after.sector(i), before.sector(i))
+				isWhole = false
+			}
+			if isWhole {
+				want++
+			}
+		}
+		if got := ReadUnsynced(after, w.Place, secret(), 2); !got.has(all[:want]) || got.Lost {
+			t.Fatalf("round %d: got %d records, lost %v; want the first %d, and no loss", round, len(got.Records), got.Lost, want)
+		}
+	}
+}
+
 func TestDamageCostsOneRecordAtMostAndIsReported(t *testing.T) {
 	w, whole := newLog()
 	add(t, w, whole, 1, 3*perBlock, 5*perBlock)
