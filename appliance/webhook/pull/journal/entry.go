@@ -17,7 +17,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/times"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
-	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // State is what became of a delivery at one target.
@@ -235,10 +234,10 @@ func (e *Entry) latestDate() time.Time { return times.Later(e.Received, e.Signed
 
 // sizeInLog returns what an entry with its sealed request takes in the log. It looks the request up only if it must, because
 // that brings the request's pages into memory.
-func (e *Entry) sizeInLog(requests boltfile.Tree, key []byte) int64 {
+func (e *Entry) sizeInLog(requests tree, key []byte) int64 {
 	size := RecordBytes + e.sealedBytes
 	if e.sealedBytes == 0 {
-		size += len(requests.Get(key))
+		size += len(requests.get(key))
 	}
 	for _, t := range e.Targets {
 		size += base64.StdEncoding.EncodedLen(len(t.Stderr) + len(t.Stdout))

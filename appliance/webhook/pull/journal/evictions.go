@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/hooks/evicted"
-	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // failure is a delivery at a target that has failed for it.
@@ -18,10 +17,10 @@ type failure struct {
 
 // noteEvictions records the owed failures among the deliveries that are about to leave a full log. The record comes before
 // the commit, so that a crash cannot lose it.
-func (j *Journal) noteEvictions(log boltfile.Tree, leaving [][]byte, now time.Time) {
+func (j *Journal) noteEvictions(log tree, leaving [][]byte, now time.Time) {
 	lost, isLeaving := map[[32]byte][]failure{}, map[uint64]bool{}
 	for _, key := range leaving {
-		record := log.Get(key)
+		record := log.get(key)
 		if !parseHead(record).failed {
 			continue
 		}
@@ -48,9 +47,12 @@ func (j *Journal) noteEvictions(log boltfile.Tree, leaving [][]byte, now time.Ti
 }
 
 // deleteCovered deletes the failures that another delivery of their event covers, and each event that loses its last failure.
-func (j *Journal) deleteCovered(log boltfile.Tree, lost map[[32]byte][]failure, isLeaving map[uint64]bool) {
-	isWanted, c := j.hasEvent(maps.Keys(lost)), log.Cursor()
-	for key, record := c.First(); key != nil && len(lost) > 0; key, record = c.Next() {
+func (j *Journal) deleteCovered(log tree, lost map[[32]byte][]failure, isLeaving map[uint64]bool) {
+	isWanted := j.hasEvent(maps.Keys(lost))
+	for key, record := range log.walk(forwards, nil) {
+		if len(lost) == 0 {
+			return
+		}
 		if !isWanted(key, record) {
 			continue
 		}

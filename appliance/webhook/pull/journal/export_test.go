@@ -9,25 +9,33 @@ import (
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
+// Record returns the record of a delivery.
+func (j *Journal) Record(t testing.TB, number uint64) (record []byte) {
+	t.Helper()
+	err := j.view(func(t trees) error {
+		record = bytes.Clone(t.log.get(numberKey(number)))
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return record
+}
+
 // StoredFacts returns the JSON in the record of a delivery.
 func (j *Journal) StoredFacts(t testing.TB, number uint64) string {
 	t.Helper()
-	var text []byte
-	err := j.view(func(tx *bbolt.Tx) (err error) {
-		key := numberKey(number)
-		text, err = j.cipher.Open(nil, nil, boltfile.TreeOf(tx, logTree).Get(key)[headSize:], key)
-		return err
-	})
+	text, err := j.cipher.Open(nil, nil, j.Record(t, number)[headSize:], numberKey(number))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return string(text)
 }
 
-// StoreFacts replaces the JSON in the record of a delivery, and leaves the recent results as they are.
+// StoreFacts replaces the JSON in the record of a delivery.
 func (j *Journal) StoreFacts(t testing.TB, number uint64, text string) {
 	t.Helper()
-	err := j.update(func(tx *bbolt.Tx) error {
+	err := j.commit(func(tx *bbolt.Tx) error {
 		key, log := numberKey(number), boltfile.TreeOf(tx, logTree)
 		return log.Put(key, j.cipher.Seal(bytes.Clone(log.Get(key)[:headSize]), nil, []byte(text), key))
 	})
@@ -38,10 +46,24 @@ func (j *Journal) StoreFacts(t testing.TB, number uint64, text string) {
 
 // CutRecord shortens the record of a delivery.
 func (j *Journal) CutRecord(number uint64, size int) error {
-	return j.update(func(tx *bbolt.Tx) error {
+	return j.commit(func(tx *bbolt.Tx) error {
 		key, log := numberKey(number), boltfile.TreeOf(tx, logTree)
 		return log.Put(key, bytes.Clone(log.Get(key)[:size]))
 	})
+}
+
+// Commit commits the redo log.
+func (j *Journal) Commit() error { return j.change(committed, func(trees) error { return nil }) }
+
+// FailRedo makes the next write to the redo log fail.
+func (j *Journal) FailRedo() error { return j.redo.file.Close() }
+
+// FailCommits makes each commit that needs more pages fail, or ends that.
+func (j *Journal) FailCommits(fail bool) {
+	j.db.MaxSize = 0
+	if fail {
+		j.db.MaxSize = 1
+	}
 }
 
 // HeadSize is the size of the part of a record that is not encrypted.
@@ -55,7 +77,7 @@ func (j *Journal) WrittenBytes() int64 {
 
 // RequestStats describes the tree of requests.
 func (j *Journal) RequestStats() (stats bbolt.BucketStats, err error) {
-	err = j.view(func(tx *bbolt.Tx) error {
+	err = j.viewFile(func(tx *bbolt.Tx) error {
 		stats = tx.Bucket(requestTree).Stats()
 		return nil
 	})

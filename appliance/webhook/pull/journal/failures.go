@@ -7,25 +7,25 @@ import (
 	"hash/crc32"
 	"slices"
 	"sync"
-
-	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // needed returns a function that reports whether a settled delivery should stay in the log. An accepted one should while another of
 // its event has failed at one target and waits for another: pull has that one in memory, so settleFailures cannot change it yet.
-func (j *Journal) needed(log boltfile.Tree) func(key []byte) bool {
+func (j *Journal) needed(log tree) func(key []byte) bool {
 	s := search{journal: j}
 	events := sync.OnceValue(func() map[string]bool { return j.failedAndWaiting(log) })
 	return func(key []byte) bool {
-		return len(events()) > 0 && events()[string(s.event(key, log.Get(key)))] && s.hasState(Accepted)
+		return len(events()) > 0 && events()[string(s.event(key, log.get(key)))] && s.hasState(Accepted)
 	}
 }
 
 // failedAndWaiting returns the events of the deliveries that have failed at one target and wait for another.
-func (j *Journal) failedAndWaiting(log boltfile.Tree) map[string]bool {
-	s, events := search{journal: j}, map[string]bool{}
-	c, left := log.Cursor(), j.log.waiting
-	for key, record := c.Last(); key != nil && left > 0; key, record = c.Prev() {
+func (j *Journal) failedAndWaiting(log tree) map[string]bool {
+	s, events, left := search{journal: j}, map[string]bool{}, j.log.waiting
+	for key, record := range log.walk(backwards, nil) {
+		if left <= 0 {
+			break
+		}
 		if !j.head(key, record).waits {
 			continue
 		}
@@ -60,10 +60,10 @@ func (j *Journal) noteOwed(number uint64, e *Entry) {
 
 // isOwed is Entry.isOwed for a failure in the log. It decodes each record at most once. One that cannot be read is owed,
 // because its key may return.
-func (j *Journal) isOwed(log boltfile.Tree, key []byte) bool {
+func (j *Journal) isOwed(log tree, key []byte) bool {
 	number := binary.BigEndian.Uint64(key)
 	if _, isKnown := j.owed[number]; !isKnown {
-		e, err := j.unpack(key, log.Get(key))
+		e, err := j.unpack(key, log.get(key))
 		if err != nil {
 			return true
 		}
@@ -81,25 +81,27 @@ func (j *Journal) settleFailures(t trees, leaving [][]byte) (madeUp [][]byte, er
 	}
 	s, accepted, sums := search{journal: j}, map[string][][]byte{}, map[uint32]bool{}
 	for _, key := range leaving {
-		if event := s.event(key, t.log.Get(key)); len(event) > 0 && s.hasState(Accepted) {
+		if event := s.event(key, t.log.get(key)); len(event) > 0 && s.hasState(Accepted) {
 			accepted[string(event)], sums[crc32.ChecksumIEEE(event)] = append(accepted[string(event)], key), true
 		}
 	}
+	if len(accepted) == 0 {
+		return nil, nil
+	}
 	var failures [][]byte
-	c := t.log.Cursor()
-	for key, record := c.First(); key != nil && len(accepted) > 0; key, record = c.Next() {
+	for key, record := range t.log.walk(forwards, nil) {
 		if parseHead(record).failed && sums[s.eventSum(key, record)] {
 			failures = append(failures, bytes.Clone(key))
 		}
 	}
 	for _, key := range failures {
-		for _, other := range accepted[string(s.event(key, t.log.Get(key)))] {
+		for _, other := range accepted[string(s.event(key, t.log.get(key)))] {
 			if err := j.yieldTo(t, key, other); err != nil {
 				return nil, err
 			}
 		}
 		_, isLeaving := slices.BinarySearchFunc(leaving, key, bytes.Compare)
-		if !isLeaving && !parseHead(t.log.Get(key)).failed {
+		if !isLeaving && !parseHead(t.log.get(key)).failed {
 			madeUp = append(madeUp, key)
 		}
 	}
@@ -114,12 +116,12 @@ func (t Target) makesUpFor(failure Target) bool {
 
 // yieldTo makes the delivery at key a repeat at each target where it has failed, and the one at acceptedKey was accepted.
 func (j *Journal) yieldTo(t trees, key, acceptedKey []byte) error {
-	old := t.log.Get(key)
+	old := t.log.get(key)
 	e, err := j.unpack(key, old)
 	if err != nil {
 		return nil // no list shows it either
 	}
-	accepted, _ := j.unpack(acceptedKey, t.log.Get(acceptedKey)) // an unreadable one has no targets
+	accepted, _ := j.unpack(acceptedKey, t.log.get(acceptedKey)) // an unreadable one has no targets
 	for i, failed := range e.Targets {
 		makesUp := func(other Target) bool { return accepted.isAt(other, failure{&e, failed}) && other.makesUpFor(failed) }
 		if failed.Failed() && slices.ContainsFunc(accepted.Targets, makesUp) {
@@ -135,5 +137,6 @@ func (j *Journal) yieldTo(t trees, key, acceptedKey []byte) error {
 	j.log.subtract(parseHead(old))
 	j.log.add(h)
 	j.noteOwed(e.Number, &e)
-	return t.log.Put(key, record)
+	t.log.set(key, record)
+	return nil
 }

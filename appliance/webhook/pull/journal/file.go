@@ -21,11 +21,15 @@ import (
 
 // The layout of the file. A file of version 1 has only a ledger.
 //
-//	holdmail-ledger   schema; since, in Unix milliseconds; open, which outlasts a crash
+//	holdmail-ledger   schema; since, in Unix milliseconds; open, which outlasts a crash;
+//	                  redo, the id of the redo log and the number of the commit that it follows
 //	entries           the ledger, which the type ledger describes
 //	log               number -> the record of a delivery
 //	requests          number -> the sealed request; see spacers
-const schemaVersion = 2
+const (
+	schemaVersion = 3
+	closedVersion = 2 // the version of a file without a redo log, which earlier releases can open
+)
 
 var (
 	headTree    = []byte("holdmail-ledger")
@@ -35,12 +39,14 @@ var (
 	schemaKey   = []byte("schema")
 	sinceKey    = []byte("since")
 	openKey     = []byte("open")
+	redoKey     = []byte("redo")
 )
 
 // Open opens the journal at path, and creates the file if it does not exist. The folder must
 // exist. Only the owner can read a new file, and the deliveries in it are encrypted with the
 // pairing key. Open returns ErrInUse if another process has the file open. For a file that is
 // damaged, another program's, or on a disk that cannot serve it, the error wraps a *boltfile.Verdict.
+// If the changes from before a crash are damaged, Open keeps the rest, and fails once.
 func Open(path string, key seal.Key, limits Limits) (*Journal, error) {
 	j, err := open(path, key, limits)
 	if err != nil {
@@ -62,16 +68,19 @@ func open(path string, key seal.Key, limits Limits) (*Journal, error) {
 		return nil, err
 	}
 	j := &Journal{db: db, path: path, cipher: facts, limits: limits, ledger: ledger{shares: newShares()}, log: usage{shares: newShares()}}
-	j.recent.file.path = path + resultsSuffix
-	err = j.initialize()
+	j.redo.path = path + redoSuffix
+	lost, err := j.loadOverlay()
+	if err == nil {
+		err = j.initialize()
+	}
 	if err == nil {
 		err = durable.SyncNames(filepath.Dir(path))
 	}
 	if err == nil {
 		err = j.count()
 	}
-	if err == nil {
-		err = j.recoverRecent()
+	if err == nil && lost {
+		err = errRedoLost
 	}
 	if err != nil {
 		return nil, errors.Join(err, db.Close())
@@ -106,7 +115,7 @@ const firstCommit = 2
 // refuses the file of another program. A file that has all trees opens on a full disk too.
 func (j *Journal) initialize() error {
 	hasTrees := false
-	err := j.update(func(tx *bbolt.Tx) error {
+	err := j.commit(func(tx *bbolt.Tx) error {
 		first, _ := boltfile.Wrap(tx.Cursor().Bucket()).Cursor().First()
 		isNew := first == nil && tx.ID() == firstCommit
 		if !isNew {
@@ -128,7 +137,7 @@ func (j *Journal) initialize() error {
 		}
 		head := boltfile.TreeOf(tx, headTree)
 		j.interrupted.Store(head.Get(openKey) != nil)
-		return errors.Join(head.Put(openKey, []byte{1}), head.Put(schemaKey, []byte{schemaVersion}))
+		return head.Put(openKey, []byte{1})
 	})
 	if hasTrees && durable.IsFull(err) {
 		return nil
@@ -152,32 +161,30 @@ func checkHead(tx *bbolt.Tx) error {
 
 // count computes the usage counters of the ledger and the log from the file.
 func (j *Journal) count() error {
-	return j.view(func(tx *bbolt.Tx) error {
-		err := boltfile.TreeOf(tx, ledgerTree).ForEach(func(key, value []byte) error {
+	return j.view(func(t trees) error {
+		for key, value := range t.ledger.walk(forwards, nil) {
 			if string(key) != forgottenKey {
 				j.ledger.add(key, value, 1)
 			}
-			return nil
-		})
-		return errors.Join(err, boltfile.TreeOf(tx, logTree).ForEach(func(key, record []byte) error {
+		}
+		for key, record := range t.log.walk(forwards, nil) {
 			j.log.add(j.head(key, record))
-			return nil
-		}))
+		}
+		return nil
 	})
 }
 
-// Close closes the file. It writes the list of free pages, which makes the next Open fast. A full
-// disk may be too full for the list and for the recent results. The next Open does not need the list, and finds the results
-// in their file.
+// Close commits the redo log and closes the file. It writes the list of free pages, which makes the next Open fast. A full
+// disk may be too full for that commit. The next Open does not need the list, and finds the changes in the redo log.
 func (j *Journal) Close() error {
 	if j.isReadOnly() {
 		return nil
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.closeRecent()
+	j.redo.close()
 	j.db.NoFreelistSync = false
-	_ = j.update(func(tx *bbolt.Tx) error {
+	_ = j.commit(func(tx *bbolt.Tx) error {
 		if j.Interrupted() {
 			return nil
 		}
@@ -192,22 +199,6 @@ func (j *Journal) Interrupted() bool { return j.interrupted.Load() }
 
 // Recovered notes that all deliveries from before an interruption have been fetched again.
 func (j *Journal) Recovered() { j.interrupted.Store(false) }
-
-// update runs fn in a transaction, which is on the disk once update returns nil.
-func (j *Journal) update(fn func(*bbolt.Tx) error) error {
-	if j.isReadOnly() {
-		return errReadOnly
-	}
-	j.used = 0
-	return j.judgeDamage(boltfile.Update(j.db, fn))
-}
-
-func (j *Journal) view(fn func(*bbolt.Tx) error) error {
-	if j.isReadOnly() {
-		return j.viewClosed(fn)
-	}
-	return j.judgeDamage(boltfile.View(j.db, fn))
-}
 
 // judgeDamage passes an error about a damaged page through judge, and returns any other error unchanged.
 func (j *Journal) judgeDamage(err error) error {
@@ -282,13 +273,8 @@ func OpenReadOnly(path string, key seal.Key) (*Journal, error) {
 		return nil, err
 	}
 	j := &Journal{path: path, cipher: facts, ledger: ledger{shares: newShares()}, log: usage{shares: newShares()}}
-	j.recent.file.path = path + resultsSuffix
-	j.recent.unsure = true // this keeps Save from writing to the file of results too
-	saved, err := j.recent.file.read()
-	if err == nil {
-		err = j.addRecent(saved)
-	}
-	if err != nil {
+	j.redo.path = path + redoSuffix
+	if _, err := j.loadOverlay(); err != nil { // Open reports a loss
 		return nil, fmt.Errorf("opening the journal %s: %w", path, err)
 	}
 	return j, nil

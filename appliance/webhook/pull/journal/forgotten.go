@@ -40,7 +40,10 @@ func (j *Journal) Forgotten(here, there time.Time) time.Time {
 	f := &j.ledger.forgotten
 	if bound := now - Keep.Milliseconds(); now > clockUnsetMillis && bound < f.bound {
 		f.bound = bound
-		_ = j.change(func(t trees) error { return f.put(t.ledger) }) // after an error the file has a later bound, which is safe
+		_ = j.change(committed, func(t trees) error { // after an error the file has a later bound, which is safe
+			t.ledger.set([]byte(forgottenKey), f.text())
+			return nil
+		})
 	}
 	usual := here.Add(-Keep).UnixMilli()
 	if f.newest > now { // both clocks were ahead; the time would block all real deliveries
@@ -69,21 +72,20 @@ func (j *Journal) loadSince(head boltfile.Tree, now time.Time) error {
 
 // forget removes entries, and advances forgotten.newest to their latest time of receipt. It also overwrites a value that
 // lies in the future.
-func (l *ledger) forget(tree boltfile.Tree, keys [][]byte, now time.Time) error {
+func (l *ledger) forget(t tree, keys [][]byte, now time.Time) {
 	var newest int64
 	for _, key := range keys {
 		if key[0] == 'i' {
-			newest = max(newest, receivedOf(tree.Get(key)))
+			newest = max(newest, receivedOf(t.get(key)))
 		}
-		if err := l.remove(tree, key); err != nil {
-			return err
-		}
+		l.set(t, key, nil)
 	}
-	if f := &l.forgotten; newest > f.newest || newest > 0 && f.newest > now.UnixMilli() {
+	f := &l.forgotten
+	replacesFuture := newest > 0 && f.newest > now.UnixMilli()
+	if newest > f.newest || replacesFuture {
 		f.newest = newest
-		return f.put(tree)
+		t.set([]byte(forgottenKey), f.text())
 	}
-	return nil
 }
 
 // loadForgotten reads the entry at forgottenKey, and writes it if the file has none.
@@ -95,7 +97,7 @@ func (l *ledger) loadForgotten(tree boltfile.Tree, isNew bool) error {
 	if !isNew {
 		l.forgotten.bound = oldestEntry(tree)
 	}
-	return l.forgotten.put(tree)
+	return tree.Put([]byte(forgottenKey), l.forgotten.text())
 }
 
 // oldestEntry returns the earliest expiry of any id, minus Keep, or math.MaxInt64 if the ledger has no id. That bounds
@@ -111,7 +113,7 @@ func oldestEntry(tree boltfile.Tree) int64 {
 	return oldest
 }
 
-func (f forgotten) put(tree boltfile.Tree) error {
+func (f forgotten) text() []byte {
 	value := binary.BigEndian.AppendUint64(make([]byte, expirySize), uint64(f.newest))
-	return tree.Put([]byte(forgottenKey), binary.BigEndian.AppendUint64(value, uint64(f.bound)))
+	return binary.BigEndian.AppendUint64(value, uint64(f.bound))
 }

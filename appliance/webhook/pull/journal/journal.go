@@ -1,5 +1,5 @@
 // Package journal keeps, on the home computer, the deliveries that came from the relay and
-// what became of them, in one file. While it works off a backlog, a second file has the latest results.
+// what became of them, in one file. While it is open, and after a crash, a second file has the latest changes.
 //
 // Begin with [Open], and pass the journal to [github.com/holdmail/holdmail/appliance/webhook/pull.New], which fills
 // it.
@@ -64,12 +64,13 @@ type Journal struct {
 	runs   runs
 
 	interrupted atomic.Bool
+	overlay     atomic.Pointer[overlay] // nil after a commit; only the holder of mu sets it
 
 	mu       sync.Mutex // guards the rest; held while writing
 	ledger   ledger
 	log      usage
 	owed     map[uint64]bool // caches Entry.isOwed for the failed deliveries, by their numbers
-	recent   recent
+	redo     redoLog
 	used     int64 // how much of the file bbolt uses, in bytes; 0 if that has not been read since the last commit
 	reserved int64 // how much of the file is preallocated, in bytes
 }
@@ -144,16 +145,19 @@ func (j *Journal) Reserve() error {
 	return j.reserve(0)
 }
 
-// reserve preallocates disk blocks so that the file can grow by bytes plus resultsReserveBytes. It returns an error only
-// for a full disk: some file systems cannot allocate, and a commit reports other faults. The caller holds the lock.
+// reserve preallocates disk blocks so that the file can grow by bytes, the overlay and resultsReserveBytes. It returns an error
+// only for a full disk: some file systems cannot allocate, and a commit reports other faults. The caller holds the lock.
 func (j *Journal) reserve(bytes int64) error {
 	if j.used == 0 {
-		_ = j.view(func(tx *bbolt.Tx) error {
+		_ = j.viewFile(func(tx *bbolt.Tx) error {
 			j.used = tx.Size()
 			return nil
 		})
 	}
 	need := j.used + bytes + resultsReserveBytes
+	if o := j.overlay.Load(); o != nil {
+		need += int64(o.changes.size() + len(o.changes)*pages.Size) // each key may be in another leaf
+	}
 	if need <= j.reserved {
 		return nil
 	}

@@ -6,10 +6,6 @@ import (
 	"encoding/binary"
 	"slices"
 	"time"
-
-	"go.etcd.io/bbolt"
-
-	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // Keep is how long the ledger remembers a delivery, unless Limits.MaxAge is over a week: longer than a relay can claim
@@ -83,8 +79,8 @@ func receivedOf(value []byte) int64 {
 
 // Seen reports whether the ledger remembers a delivery with this id.
 func (j *Journal) Seen(id string) (seen bool, err error) {
-	err = j.view(func(tx *bbolt.Tx) error {
-		seen = boltfile.TreeOf(tx, ledgerTree).Get(idKey(id)) != nil
+	err = j.view(func(t trees) error {
+		seen = t.ledger.get(idKey(id)) != nil
 		return nil
 	})
 	return seen, err
@@ -94,8 +90,8 @@ func (j *Journal) Seen(id string) (seen bool, err error) {
 // target accepted one. A target that the ledger does not know counts as one that had the
 // request, so that a repeat does not reach a program whose URL has changed.
 func (j *Journal) Had(digest [32]byte, to string) (had bool, err error) {
-	err = j.view(func(tx *bbolt.Tx) error {
-		value := boltfile.TreeOf(tx, ledgerTree).Get(digestKey(digest))
+	err = j.view(func(t trees) error {
+		value := t.ledger.get(digestKey(digest))
 		had = value != nil && marksOf(value).had(to)
 		return nil
 	})
@@ -105,49 +101,34 @@ func (j *Journal) Had(digest [32]byte, to string) (had bool, err error) {
 // record writes an entry of the log into the ledger. Its age counts from at, or from the date of the delivery if that is
 // later. The date is ignored if the signature check failed, since anybody may have sent the delivery. before is the entry
 // as it was last recorded, or empty.
-func (l *ledger) record(tree boltfile.Tree, e, before *Entry, at time.Time) error {
+func (l *ledger) record(t tree, e, before *Entry, at time.Time) {
 	if date := e.latestDate(); date.After(at) && !e.Unverified {
 		at = date
 	}
-	if lacksID(tree, e) {
-		if err := l.put(tree, idKey(e.ID), idValue(e, at)); err != nil {
-			return err
-		}
+	if lacksID(t, e) {
+		l.set(t, idKey(e.ID), idValue(e, at))
 	}
 	if e.isRepeat() {
-		return nil
+		return
 	}
 	for _, digest := range e.Digests {
-		if err := l.recordDigest(tree, digestKey(digest), e.targetsOf(digest), before.targetsOf(digest), at); err != nil {
-			return err
-		}
+		l.recordDigest(t, digestKey(digest), e.targetsOf(digest), before.targetsOf(digest), at)
 	}
-	return nil
 }
 
 // lacksID reports whether the entry for the id of a delivery is missing or out of date.
-func lacksID(tree boltfile.Tree, e *Entry) bool {
-	old := tree.Get(idKey(e.ID))
-	return old == nil || !e.Unverified && (receivedOf(old) == 0 || len(old) != idValueSize)
+func lacksID(t tree, e *Entry) bool {
+	old := t.get(idKey(e.ID))
+	lacksReceipt := receivedOf(old) == 0 || len(old) != idValueSize
+	isOutdated := lacksReceipt && !e.Unverified
+	return old == nil || isOutdated
 }
 
-// isRecorded reports whether record would change nothing but times of expiry.
-func isRecorded(tree boltfile.Tree, e *Entry) bool {
-	for _, digest := range e.Digests {
-		old := tree.Get(digestKey(digest))
-		m := marksOf(old)
-		for _, t := range e.targetsOf(digest) {
-			m = m.update(t)
-		}
-		if old == nil || !bytes.Equal(m, marksOf(old)) {
-			return false
-		}
-	}
-	return !lacksID(tree, e)
-}
+// freshTime is how long an entry of a digest needs no renewal, which would cost the next commit a scattered write.
+const freshTime = time.Minute
 
-func (l *ledger) recordDigest(tree boltfile.Tree, key []byte, targets, before []Target, at time.Time) error {
-	old := tree.Get(key)
+func (l *ledger) recordDigest(entries tree, key []byte, targets, before []Target, at time.Time) {
+	old := entries.get(key)
 	m := marksOf(old)
 	if old == nil || len(m) > 0 { // otherwise it is of version 1, and every target had the request
 		for _, t := range targets {
@@ -158,25 +139,25 @@ func (l *ledger) recordDigest(tree boltfile.Tree, key []byte, targets, before []
 			}
 		}
 		if !m.any() {
-			return l.remove(tree, key)
+			l.set(entries, key, nil)
+			return
 		}
 	}
-	return l.put(tree, key, append(expiryValue(at), m...))
+	isFresh := at.Add(Keep).Sub(time.UnixMilli(expiryOf(old))).Abs() < freshTime
+	if !isFresh || !bytes.Equal(m, marksOf(old)) {
+		l.set(entries, key, append(expiryValue(at), m...))
+	}
 }
 
-func (l *ledger) put(tree boltfile.Tree, key, value []byte) error {
-	if err := l.remove(tree, key); err != nil {
-		return err
+// set writes an entry, or removes it if value is nil.
+func (l *ledger) set(t tree, key, value []byte) {
+	if old := t.get(key); old != nil {
+		l.add(key, old, -1)
 	}
-	l.add(key, value, 1)
-	return tree.Put(key, value)
-}
-
-func (l *ledger) remove(tree boltfile.Tree, key []byte) error {
-	if value := tree.Get(key); value != nil {
-		l.add(key, value, -1)
+	if value != nil {
+		l.add(key, value, 1)
 	}
-	return tree.Delete(key)
+	t.set(key, value)
 }
 
 // add counts an entry that is added, or removed if sign is -1.

@@ -2,21 +2,18 @@ package journal
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"iter"
 	"time"
-
-	"go.etcd.io/bbolt"
-
-	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // Find returns the delivery with a number. It returns ErrNotFound if the log does not have it any more, or if it was
 // encrypted with another pairing key.
 func (j *Journal) Find(number uint64) (e Entry, err error) {
-	key, recent := numberKey(number), j.recentResults()
-	err = j.view(func(tx *bbolt.Tx) error {
-		e, err = j.unpack(key, recent.latest(key, boltfile.TreeOf(tx, logTree).Get(key)))
+	key := numberKey(number)
+	err = j.view(func(t trees) error {
+		e, err = j.unpack(key, t.log.get(key))
 		if err != nil {
 			return ErrNotFound
 		}
@@ -29,8 +26,8 @@ func (j *Journal) Find(number uint64) (e Entry, err error) {
 // bound to the ID and the time Received of its Entry. It returns ErrNotFound if the log does not
 // have it any more.
 func (j *Journal) Sealed(number uint64) (sealed []byte, err error) {
-	err = j.view(func(tx *bbolt.Tx) error {
-		sealed = bytes.Clone(boltfile.TreeOf(tx, requestTree).Get(numberKey(number)))
+	err = j.view(func(t trees) error {
+		sealed = bytes.Clone(t.requests.get(numberKey(number)))
 		if sealed == nil {
 			return ErrNotFound
 		}
@@ -47,7 +44,7 @@ const pageEntries = 100
 func (j *Journal) Oldest() iter.Seq2[Entry, error] { return j.list(direction{}) }
 
 // Newest is like Oldest in the opposite order.
-func (j *Journal) Newest() iter.Seq2[Entry, error] { return j.list(direction{backwards: true}) }
+func (j *Journal) Newest() iter.Seq2[Entry, error] { return j.list(direction{order: backwards}) }
 
 // Waiting is like Oldest for the deliveries that wait for a target.
 func (j *Journal) Waiting() iter.Seq2[Entry, error] {
@@ -72,9 +69,9 @@ func (h head) isTroubled() bool { return h.waits || h.failed }
 
 // direction says which entries to read in which order.
 type direction struct {
-	backwards bool
-	only      func(head) bool               // nil means all
-	has       func(key, record []byte) bool // like only, for what the head does not tell
+	order order                         // 0 means forwards
+	only  func(head) bool               // nil means all
+	has   func(key, record []byte) bool // like only, for what the head does not tell
 }
 
 func (j *Journal) list(d direction) iter.Seq2[Entry, error] {
@@ -98,58 +95,36 @@ func (j *Journal) list(d direction) iter.Seq2[Entry, error] {
 	}
 }
 
-// page returns the entries that follow the key last, and the key of the last one that it looked
+// page returns the entries that follow the key after, and the key of the last one that it looked
 // at. That is nil at the end of the log.
-func (j *Journal) page(d direction, last []byte) (page []Entry, _ []byte, err error) {
-	recent := j.recentResults()
-	err = j.view(func(tx *bbolt.Tx) error {
-		c := boltfile.TreeOf(tx, logTree).Cursor()
-		key, record := d.start(c, last)
-		for left := maxWindow; key != nil && len(page) < pageEntries && left > 0; key, record = d.next(c) {
+func (j *Journal) page(d direction, after []byte) (page []Entry, last []byte, err error) {
+	err = j.view(func(t trees) error {
+		left := maxWindow
+		for key, record := range t.log.walk(cmp.Or(d.order, forwards), after) {
+			if d.wants(key, record) {
+				e, err := j.unpack(key, record)
+				if err == nil {
+					page = append(page, e)
+				} else if !errors.Is(err, errRecord) {
+					return err
+				}
+			}
 			left--
-			last, record = append(last[:0], key...), recent.latest(key, record)
-			if (d.only != nil && !d.only(parseHead(record))) || (d.has != nil && !d.has(key, record)) {
-				continue
+			if len(page) == pageEntries || left == 0 {
+				last = bytes.Clone(key)
+				break
 			}
-			e, err := j.unpack(key, record)
-			if err == nil {
-				page = append(page, e)
-			} else if !errors.Is(err, errRecord) {
-				return err
-			}
-		}
-		if key == nil {
-			last = nil
 		}
 		return nil
 	})
 	return page, last, err
 }
 
-// start returns the entry that follows the key last, which may have been removed. It returns
-// the first entry if last is nil.
-func (d direction) start(c *boltfile.Cursor, last []byte) (key, record []byte) {
-	if last == nil {
-		last = numberKey(0)
-		if d.backwards {
-			return c.Last()
-		}
+func (d direction) wants(key, record []byte) bool {
+	if d.only != nil && !d.only(parseHead(record)) {
+		return false
 	}
-	key, record = c.Seek(last)
-	switch {
-	case d.backwards && key == nil:
-		return c.Last()
-	case d.backwards, bytes.Equal(key, last):
-		return d.next(c)
-	}
-	return key, record
-}
-
-func (d direction) next(c *boltfile.Cursor) (key, record []byte) {
-	if d.backwards {
-		return c.Prev()
-	}
-	return c.Next()
+	return d.has == nil || d.has(key, record)
 }
 
 // A long list or search of a journal from OpenReadOnly pauses, so that a process that waits in Open gets the file. bbolt tries the

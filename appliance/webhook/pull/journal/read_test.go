@@ -70,25 +70,6 @@ func TestAReaderWritesNothingAndLetsPullStart(t *testing.T) {
 	}
 }
 
-func TestAReaderSeesTheResultsThatAKillHasLeft(t *testing.T) {
-	f := newFixture(t)
-	e := f.save("a", journal.Waiting)
-	f.save("b", journal.Waiting)
-	e.Targets[0].State = journal.Accepted
-	check(t, f.Save(start(), &e))
-	killed := f.path + "-killed"
-	for _, suffix := range []string{"", "-results"} {
-		text, err := os.ReadFile(f.path + suffix)
-		check(t, err)
-		check(t, os.WriteFile(killed+suffix, text, 0o600))
-	}
-	reader, err := journal.OpenReadOnly(killed, f.key)
-	check(t, err)
-	if got := ids(t, reader.Search(0, "", true)); got != "b" {
-		t.Errorf("%q wait, want b", got)
-	}
-}
-
 func TestTroubledAndSamplesDecodeNoOtherRecords(t *testing.T) {
 	f := newFixture(t)
 	f.limits.LogBytes = 16 << 20

@@ -3,7 +3,6 @@ package journal
 import (
 	"slices"
 
-	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/bolt/pages"
 )
 
@@ -18,31 +17,24 @@ const (
 func spacerKey(key []byte, i byte) []byte { return append(slices.Clip(key), i) }
 
 // putRequest adds the request with the highest number.
-func putRequest(requests boltfile.Tree, number uint64, sealed []byte) error {
+func putRequest(requests tree, number uint64, sealed []byte) {
 	key := numberKey(number)
-	if err := requests.Put(key, sealed); err != nil || len(sealed) <= largeRequestBytes {
-		return err
+	if len(sealed) <= largeRequestBytes {
+		requests.set(key, append([]byte{}, sealed...)) // nil would delete the key
+		return
 	}
-	for i := range byte(spacers) {
-		if err := requests.Put(spacerKey(key, i), []byte{}); err != nil {
-			return err
-		}
-	}
-	return deleteSpacers(requests, numberKey(number-1), 1) // the previous request's spacers would occupy a page alone
+	requests.set(key, sealed)
+	setSpacers(requests, key, 0, []byte{})
+	setSpacers(requests, numberKey(number-1), 1, nil) // the previous request's spacers would occupy a page alone
 }
 
-func deleteRequest(requests boltfile.Tree, key []byte) error {
-	if err := requests.Delete(key); err != nil {
-		return err
-	}
-	return deleteSpacers(requests, key, 0)
+func deleteRequest(requests tree, key []byte) {
+	requests.set(key, nil)
+	setSpacers(requests, key, 0, nil)
 }
 
-func deleteSpacers(requests boltfile.Tree, key []byte, first byte) error {
+func setSpacers(requests tree, key []byte, first byte, value []byte) {
 	for i := first; i < spacers; i++ {
-		if err := requests.Delete(spacerKey(key, i)); err != nil {
-			return err
-		}
+		requests.set(spacerKey(key, i), value)
 	}
-	return nil
 }

@@ -19,6 +19,7 @@ func TestALargeRequestIsWrittenOnce(t *testing.T) {
 		e, before := delivery(fmt.Sprint(i), journal.Accepted), f.WrittenBytes()
 		e.Sealed = bytes.Repeat([]byte{byte(i)}, size)
 		check(t, f.Save(start(), &e))
+		check(t, f.Commit())
 		if written := f.WrittenBytes() - before; written > int64(size+otherPages) {
 			t.Errorf("request %d has %d bytes, and its commit has written %d", i, size, written)
 		}

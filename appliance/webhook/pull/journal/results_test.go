@@ -2,212 +2,67 @@ package journal_test
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/json"
 	"os"
-	"path/filepath"
 	"slices"
-	"strings"
-	"sync"
 	"testing"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
-	"github.com/holdmail/holdmail/appliance/webhook/seal"
-	"github.com/holdmail/holdmail/storage/durable"
 )
 
-const block = 4096
+// The tests of package command open the files of results that the releases themselves have written.
 
-func (f *fixture) resultsPath() string { return f.path + "-results" }
-
-func (f *fixture) content(path string) []byte {
-	f.Helper()
-	content, err := os.ReadFile(path)
-	check(f, err)
-	return content
-}
-
-// backlog saves deliveries that wait.
-func (f *fixture) backlog(ids ...string) (entries []journal.Entry) {
-	f.Helper()
-	for _, id := range ids {
-		entries = append(entries, f.save(id, journal.Waiting))
-	}
-	return entries
-}
-
-// settle saves a result for each entry in turn.
-func (f *fixture) settle(state journal.State, entries ...journal.Entry) {
-	f.Helper()
+// withResults closes a journal in which "a", "b" and "c" wait. It returns the frames with which release 13 would have
+// accepted each of them at the time saved.
+func withResults(t *testing.T, saved time.Time) (f *fixture, frames [][]byte) {
+	f = newFixture(t)
+	entries := f.backlog("a", "b", "c")
+	later := f.killed()
+	later.open()
+	later.settle(journal.Accepted, entries...)
 	for _, e := range entries {
-		e.Targets = []journal.Target{{To: target(0), State: state}}
-		check(f, f.Save(start(), &e))
+		replaces := sha256.Sum256(f.Record(t, e.Number))
+		text, err := json.Marshal([]map[string]any{{"number": e.Number, "saved": saved, "record": later.Record(t, e.Number), "replaces": replaces[:]}})
+		check(t, err)
+		sum, frame := sha256.Sum256(text), make([]byte, block)
+		copy(frame, append(binary.BigEndian.AppendUint32(sum[:], uint32(len(text))), text...))
+		frames = append(frames, frame)
 	}
+	check(t, f.Close())
+	return f, frames
 }
 
-// crashed opens a copy of the journal as a crash would leave it, with this file of results.
-func (f *fixture) crashed(results []byte) *fixture {
-	f.Helper()
-	after := &fixture{TB: f.TB, key: f.key, limits: f.limits, path: filepath.Join(f.TempDir(), "journal.db")}
-	check(f, os.WriteFile(after.path, f.content(f.path), 0o600))
-	check(f, os.WriteFile(after.resultsPath(), results, 0o600))
-	after.open()
-	f.Cleanup(func() { after.Close() })
-	return after
-}
-
-func (f *fixture) wantWaiting(want string) {
-	f.Helper()
-	if got := ids(f, f.Waiting()); got != want || f.Usage().Waiting != int64(len(strings.Fields(want))) {
-		f.Errorf("waiting: %q, counted as %d; want %q", got, f.Usage().Waiting, want)
+func TestTheResultsOfRelease13AreTakenInAndRenewTheLedger(t *testing.T) {
+	f, frames := withResults(t, start().Add(time.Hour))
+	after := f.copyWith("-results", slices.Concat(frames[:2]...))
+	after.wantRecovered("c")
+	if _, err := os.Stat(after.path + "-results"); !os.IsNotExist(err) {
+		t.Errorf("after Open: %v, want no file of results", err)
 	}
-}
-
-func TestEachResultOfABacklogSurvivesACrashAndFewNeedACommit(t *testing.T) {
-	f := newFixture(t)
-	all, commits := numbers(70), 0 // more than the file of results holds
-	for i, e := range f.backlog(all...) {
-		before := f.content(f.path)
-		f.settle(journal.Accepted, e)
-		if !bytes.Equal(before, f.content(f.path)) {
-			commits++
-		}
-		f.wantWaiting(strings.Join(all[i+1:], " "))
-		if found, err := f.Find(e.Number); err != nil || found.Waits() {
-			t.Fatalf("found %+v, %v; want it accepted", found, err)
-		}
-		if i < 2 || i > 60 {
-			after := f.crashed(f.content(f.resultsPath()))
-			after.wantWaiting(strings.Join(all[i+1:], " "))
-			if after.Usage() != f.Usage() || !after.had(e.ID, target(0)) {
-				t.Fatalf("after a crash the usage is %+v, want %+v and the request in the ledger", after.Usage(), f.Usage())
-			}
-		}
+	check(t, after.Expire(start().Add(journal.Keep)))
+	if a, c := after.had("a", target(0)), after.had("c", target(0)); !a || c {
+		t.Errorf("the ledger has a: %v, and c: %v; want only a", a, c)
 	}
-	if commits != 2 {
-		t.Errorf("%d commits, want one for the full file and one for the last result", commits)
-	}
-	f.crashed(nil).wantWaiting("")
 }
 
 func TestATornResultLeavesTheEarlierOnes(t *testing.T) {
-	f := newFixture(t)
-	f.settle(journal.Accepted, f.backlog("a", "b", "c")[:2]...)
-	whole := f.content(f.resultsPath())
+	f, frames := withResults(t, start())
 	for _, torn := range [][]byte{
-		whole[:block], whole[:block+10], whole[:block+100],
-		slices.Concat(whole[:block+100], make([]byte, block-100)),
-		slices.Concat(whole[:block], bytes.Repeat([]byte{0xff}, block)),
+		nil, frames[1][:10], frames[1][:100], slices.Concat(frames[1][:100], make([]byte, block-100), frames[2]), bytes.Repeat([]byte{0xff}, block),
 	} {
-		f.crashed(torn).wantWaiting("b c")
+		f.copyWith("-results", slices.Concat(frames[0], torn)).wantRecovered("b c")
 	}
 }
 
 func TestAnOldResultDoesNotUndoAReplay(t *testing.T) {
-	f := newFixture(t)
-	a := f.backlog("a", "b")[0]
-	f.settle(journal.Accepted, a)
-	f.save("c", journal.Waiting) // commits the result
-	f.settle(journal.Waiting, a)
-	f.wantWaiting("a b c")
-	f.crashed(f.content(f.resultsPath())).wantWaiting("a b c")
-}
-
-// A commit that has reported a failure may be on the disk all the same.
-func TestAResultDoesNotReplaceALaterRecord(t *testing.T) {
-	f := newFixture(t)
-	a := f.backlog("a", "b")[0]
-	replayed := f.StoredFacts(t, a.Number)
-	f.settle(journal.Accepted, a)
-	f.StoreFacts(t, a.Number, replayed)
-	f.save("c", journal.Waiting)
-	f.restart()
-	f.wantWaiting("a b c")
-}
-
-func TestTheLastResultOfADeliveryCounts(t *testing.T) {
-	f := newFixture(t)
-	entries := f.backlog("a", "b", "c")
-	f.settle(journal.Waiting, entries[0])
-	f.settle(journal.Accepted, entries[:2]...)
-	f.settle(journal.Waiting, entries[1])
-	f.wantWaiting("b c")
-	f.crashed(f.content(f.resultsPath())).wantWaiting("b c")
-}
-
-func TestTwoResultsOfADeliveryInOneSaveCountOnce(t *testing.T) {
-	f := newFixture(t)
-	a := f.backlog("a", "b", "c")[0]
-	a.Targets = []journal.Target{{To: target(0), State: journal.Accepted}}
-	check(f, f.Save(start(), &a, &a))
-	f.wantWaiting("b c")
-	f.crashed(f.content(f.resultsPath())).wantWaiting("b c")
-}
-
-func TestResultsOfAnotherJournalHaveNoEffect(t *testing.T) {
-	f, other := newFixture(t), newFixture(t)
-	other.key = f.key
-	other.restart()
-	f.backlog("a", "b")
-	other.settle(journal.Accepted, other.backlog("a", "b")[0])
-	f.crashed(other.content(other.resultsPath())).wantWaiting("a b")
-}
-
-func TestAnotherKeyDoesNotLoseResults(t *testing.T) {
-	f := newFixture(t)
-	f.settle(journal.Accepted, f.backlog("a", "b")[0])
-	right := f.key
-	var err error
-	f.key, err = seal.NewKey(false)
-	check(t, err)
-	after := f.crashed(f.content(f.resultsPath()))
-	after.key = right
-	after.restart()
-	after.wantWaiting("b")
-}
-
-func TestARefusalInABacklogLetsTheRequestComeAgain(t *testing.T) {
-	f := newFixture(t)
-	f.settle(journal.Refused, f.backlog("a", "b")[0])
-	if f.had("a", target(0)) || f.Usage().Failed != 1 {
-		t.Errorf("the target had the request: %v, with %d failed; want false and 1", f.had("a", target(0)), f.Usage().Failed)
-	}
-}
-
-func TestRecentResultsArePrivateAndLeaveWithClose(t *testing.T) {
-	f := newFixture(t)
-	f.settle(journal.Accepted, f.backlog("a", "b")[0])
-	if stat, err := os.Stat(f.resultsPath()); err != nil || durable.Perm(stat) != 0o600 {
-		t.Errorf("the file of results is %v, %v; want mode 0600", stat, err)
-	}
-	check(t, f.Close())
-	if _, err := os.Stat(f.resultsPath()); !os.IsNotExist(err) {
-		t.Errorf("after Close: %v, want no file of results", err)
-	}
+	f, frames := withResults(t, start())
 	f.open()
-	f.wantWaiting("b")
-}
-
-func TestResultsAreCommittedIfTheirFileCannotBeMade(t *testing.T) {
-	f := newFixture(t)
-	check(t, os.Mkdir(f.resultsPath(), 0o700))
-	f.settle(journal.Accepted, f.backlog("a", "b")[0])
-	f.crashed(nil).wantWaiting("b")
-}
-
-func TestAReaderSeesEachResultThatWasSavedBeforeIt(t *testing.T) {
-	f := newFixture(t)
-	saved := make(chan uint64, 8)
-	var reader sync.WaitGroup
-	defer reader.Wait()
-	defer close(saved)
-	reader.Go(func() {
-		for number := range saved {
-			if e, err := f.Find(number); err != nil || e.Waits() {
-				t.Errorf("found %+v, %v; want it accepted", e, err)
-			}
-		}
-	})
-	for _, e := range f.backlog(numbers(70)...) {
-		f.settle(journal.Accepted, e)
-		saved <- e.Number
-	}
+	a, err := f.Find(1)
+	check(t, err)
+	f.settle(journal.Waiting, a)
+	check(t, f.Close())
+	f.copyWith("-results", frames[0]).wantRecovered("a b c")
 }

@@ -5,16 +5,11 @@ import (
 	"encoding/binary"
 	"iter"
 	"maps"
+	"slices"
 	"time"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookage"
-	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
-
-// appendFill is how full a page is before bbolt begins another. The log grows only at its end.
-const appendFill = 0.95
 
 // Save writes entries into the log and into the ledger, in one transaction. It adds new
 // ones, and gives them a Number. Once it returns nil, the changes survive a crash.
@@ -23,24 +18,33 @@ const appendFill = 0.95
 // If the log would become too large, Save removes settled deliveries, and owed failures last. The ledger
 // counts an entry's age from now, or from the time at which the relay claims to have received a
 // delivery, whichever is later.
-func (j *Journal) Save(now time.Time, entries ...*Entry) error { return j.saveAll(now, entries, true) }
-
-// SaveUnsynced is like Save, but may leave out the sync. The changes then survive the end of the process, and a power cut
-// only after the next Save, which needs no entries.
-func (j *Journal) SaveUnsynced(now time.Time, entries ...*Entry) error {
-	return j.saveAll(now, entries, false)
+func (j *Journal) Save(now time.Time, entries ...*Entry) error {
+	return j.saveAll(now, entries, synced)
 }
 
-func (j *Journal) saveAll(now time.Time, entries []*Entry, sync bool) error {
+// SaveUnsynced is like Save, but leaves out the sync unless a delivery is new or has failed. The changes then survive the end of
+// the process, and a power cut only after the next Save, which needs no entries.
+func (j *Journal) SaveUnsynced(now time.Time, entries ...*Entry) error {
+	if slices.ContainsFunc(entries, func(e *Entry) bool { return e.Number == 0 || e.Failed() }) {
+		return j.Save(now, entries...)
+	}
+	return j.saveAll(now, entries, unsynced)
+}
+
+func (j *Journal) saveAll(now time.Time, entries []*Entry, d durability) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.saveRecent(now, entries, sync) {
-		return nil
-	}
 	numbers := make([]uint64, len(entries))
-	err := j.change(func(t trees) (err error) {
+	err := j.change(d, func(t trees) error {
+		last := t.lastNumber()
 		for i, e := range entries {
-			if numbers[i], err = j.save(t, e, now); err != nil {
+			numbers[i] = e.Number
+			if e.Number == 0 {
+				last++
+				numbers[i] = last
+				putRequest(t.requests, last, e.Sealed)
+			}
+			if err := j.save(t, numbers[i], e, now); err != nil {
 				return err
 			}
 		}
@@ -58,69 +62,32 @@ func (j *Journal) saveAll(now time.Time, entries []*Entry, sync bool) error {
 	return nil
 }
 
-// save writes one entry and returns its number.
-func (j *Journal) save(t trees, e *Entry, now time.Time) (number uint64, err error) {
-	number = e.Number
-	if number == 0 {
-		if number, err = t.log.NextSequence(); err != nil {
-			return 0, err
-		}
-		if err := putRequest(t.requests, number, e.Sealed); err != nil {
-			return 0, err
-		}
-	}
+// save writes one entry under its number.
+func (j *Journal) save(t trees, number uint64, e *Entry, now time.Time) error {
 	key := numberKey(number)
 	h := headOf(e, e.sizeInLog(t.requests, key))
 	var before Entry
-	if old := t.log.Get(key); old != nil {
+	if old := t.log.get(key); old != nil {
 		j.log.subtract(parseHead(old))
 		if e.Event != [32]byte{} && (e.Failed() || e.has(Skipped) || e.has(Dropped)) { // only these can clear a mark
 			before, _ = j.unpack(key, old) // e was read from it
 		}
 	} else if e.Number != 0 {
-		return number, nil // it was removed from the log meanwhile
+		return nil // it was removed from the log meanwhile
 	}
 	j.log.add(h)
 	j.noteOwed(number, e)
 	record, err := j.pack(e, key, h)
 	if err != nil {
-		return 0, err
+		return err
 	}
-	if err := t.log.Put(key, record); err != nil {
-		return 0, err
-	}
-	return number, j.ledger.record(t.ledger, e, &before, now)
+	t.log.set(key, record)
+	j.ledger.record(t.ledger, e, &before, now)
+	return nil
 }
 
 // numberKey returns the key of a delivery in the log.
 func numberKey(number uint64) []byte { return binary.BigEndian.AppendUint64(nil, number) }
-
-// trees are the parts of the file in a transaction.
-type trees struct{ ledger, log, requests boltfile.Tree }
-
-// change commits the recent results and the changes of fn in one transaction, and corrects the counts if it fails. The
-// caller holds the lock.
-func (j *Journal) change(fn func(trees) error) error {
-	j.ledger.shares.begin()
-	j.log.shares.begin()
-	ledgerBefore, forgottenBefore, logBefore := j.ledger.bytes, j.ledger.forgotten, j.log
-	err := j.update(func(tx *bbolt.Tx) error {
-		t := trees{boltfile.TreeOf(tx, ledgerTree), boltfile.TreeOf(tx, logTree), boltfile.TreeOf(tx, requestTree)}
-		t.log.FillPercent, t.requests.FillPercent = appendFill, appendFill
-		if err := j.moveRecent(t); err != nil {
-			return err
-		}
-		return fn(t)
-	})
-	j.recent.committed(err)
-	if err != nil {
-		j.owed = nil
-		j.ledger.shares.undo()
-		j.log.shares.undo()
-		j.ledger.bytes, j.ledger.forgotten, j.log = ledgerBefore, forgottenBefore, logBefore
-	}
-	return err
-}
 
 func (u *usage) add(h head)      { u.change(h, 1) }
 func (u *usage) subtract(h head) { u.change(h, -1) }
@@ -146,47 +113,40 @@ const roomParts = 64
 
 // Expire removes the entries of the ledger that are a day older than MaxAge and at least eight days old,
 // and the settled deliveries that have been in the log for too long, as Limits says. now must not come from a clock that
-// may have jumped ahead.
+// may have jumped ahead. Expire also commits the redo log, so that the file of a quiet journal becomes complete.
 func (j *Journal) Expire(now time.Time) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if err := j.commitRecent(); err != nil {
-		return err
-	}
 	var old, entries [][]byte
-	err := j.view(func(tx *bbolt.Tx) error {
-		log := boltfile.TreeOf(tx, logTree)
-		isNeeded := j.needed(log)
-		for key, h := range j.settled(log) {
+	err := j.view(func(t trees) error {
+		isNeeded := j.needed(t.log)
+		for key, h := range j.settled(t.log) {
 			if now.Sub(h.arrived) < j.limits.LogAge || h.otherKey {
 				continue
 			}
-			if isKept := j.limits.KeepOwed && h.failed && j.isOwed(log, key); !isKept && !isNeeded(key) {
+			if isKept := j.limits.KeepOwed && h.failed && j.isOwed(t.log, key); !isKept && !isNeeded(key) {
 				old = append(old, bytes.Clone(key))
 			}
 		}
-		entries = expired(boltfile.TreeOf(tx, ledgerTree), now, max(j.MaxAge()-hookage.Default, 0))
+		entries = expired(t.ledger, now, max(j.MaxAge()-hookage.Default, 0))
 		return nil
 	})
-	if err != nil || len(old)+len(entries) == 0 {
+	isIdle := len(old)+len(entries) == 0 && j.overlay.Load() == nil
+	if err != nil || isIdle {
 		return err
 	}
-	return j.change(func(t trees) error {
-		if err := j.ledger.forget(t.ledger, entries, now); err != nil {
-			return err
-		}
-		if _, err := j.settleFailures(t, old); err != nil {
-			return err
-		}
-		return j.remove(t, old)
+	return j.change(committed, func(t trees) error {
+		j.ledger.forget(t.ledger, entries, now)
+		_, err := j.settleFailures(t, old)
+		j.remove(t, old)
+		return err
 	})
 }
 
 // expired returns the keys of the ledger that are expired at now. Entries last longer than their expiry says,
 // except for the entries of unverified deliveries.
-func expired(ledger boltfile.Tree, now time.Time, longer time.Duration) (keys [][]byte) {
-	c := ledger.Cursor()
-	for key, value := c.First(); key != nil; key, value = c.Next() {
+func expired(ledger tree, now time.Time, longer time.Duration) (keys [][]byte) {
+	for key, value := range ledger.walk(forwards, nil) {
 		at := now.Add(-longer)
 		if key[0] == 'i' && receivedOf(value) == 0 {
 			at = now
@@ -199,10 +159,9 @@ func expired(ledger boltfile.Tree, now time.Time, longer time.Duration) (keys []
 }
 
 // settled yields the keys and heads of the deliveries that do not wait, oldest first.
-func (j *Journal) settled(log boltfile.Tree) iter.Seq2[[]byte, head] {
+func (j *Journal) settled(log tree) iter.Seq2[[]byte, head] {
 	return func(yield func([]byte, head) bool) {
-		c := log.Cursor()
-		for key, record := c.First(); key != nil; key, record = c.Next() {
+		for key, record := range log.walk(forwards, nil) {
 			if h := j.head(key, record); !h.waits && !yield(key, h) {
 				return
 			}
@@ -250,23 +209,16 @@ func (j *Journal) removeOldest(t trees, now time.Time, max, part int64, stays fu
 	}
 	j.noteEvictions(t.log, oldest, now)
 	madeUp, err := j.settleFailures(t, oldest)
-	if err != nil {
-		return err
-	}
-	return j.remove(t, append(oldest, madeUp...))
+	j.remove(t, append(oldest, madeUp...))
+	return err
 }
 
 // remove removes deliveries from the log. The ledger keeps their ids and digests.
-func (j *Journal) remove(t trees, keys [][]byte) error {
+func (j *Journal) remove(t trees, keys [][]byte) {
 	for _, key := range keys {
 		delete(j.owed, binary.BigEndian.Uint64(key))
-		j.log.subtract(j.head(key, t.log.Get(key)))
-		if err := t.log.Delete(key); err != nil {
-			return err
-		}
-		if err := deleteRequest(t.requests, key); err != nil {
-			return err
-		}
+		j.log.subtract(j.head(key, t.log.get(key)))
+		t.log.set(key, nil)
+		deleteRequest(t.requests, key)
 	}
-	return nil
 }

@@ -10,10 +10,6 @@ import (
 	"math"
 	"slices"
 	"time"
-
-	"go.etcd.io/bbolt"
-
-	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 )
 
 // A search reads windows of numbers, each in one transaction and forwards, which is several times faster than backwards.
@@ -117,18 +113,22 @@ type candidate struct{ key, record []byte }
 // next returns the records of the next window that are wanted, the oldest first.
 func (s *search) next() (found []candidate, err error) {
 	s.resumed = s.journal.giveWay(s.resumed)
-	recent := s.journal.recentResults()
-	err = s.journal.view(func(tx *bbolt.Tx) error {
-		c := boltfile.TreeOf(tx, logTree).Cursor()
-		top, _ := direction{backwards: true}.start(c, numberKey(s.before))
+	err = s.journal.view(func(t trees) error {
+		var top []byte
+		for top = range t.log.walk(backwards, numberKey(s.before)) {
+			break
+		}
 		if len(top) != 8 {
 			s.before = 0
 			return nil
 		}
 		end := binary.BigEndian.Uint64(top) + 1
 		s.before, s.window = end-min(end, s.window), min(2*s.window, maxWindow)
-		for key, record := c.Seek(numberKey(s.before)); key != nil && bytes.Compare(key, top) <= 0; key, record = c.Next() {
-			if record = recent.latest(key, record); s.wants(key, record) {
+		for key, record := range t.log.walk(forwards, numberKey(max(s.before, 1)-1)) {
+			if bytes.Compare(key, top) > 0 {
+				break
+			}
+			if s.wants(key, record) {
 				found = append(found, candidate{bytes.Clone(key), bytes.Clone(record)})
 			}
 		}
