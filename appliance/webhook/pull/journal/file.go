@@ -67,7 +67,7 @@ func open(path string, key seal.Key, limits Limits) (*Journal, error) {
 	if err != nil {
 		return nil, err
 	}
-	j := &Journal{db: db, path: path, cipher: facts, limits: limits, ledger: ledger{shares: newShares()}, log: usage{shares: newShares()}}
+	j := &Journal{db: db, path: path, cipher: facts, limits: limits, ledger: ledger{shares: shares{}}, log: usage{shares: shares{}}}
 	j.redo.path = path + redoSuffix
 	lost, err := j.loadOverlay()
 	if err == nil {
@@ -272,8 +272,7 @@ func OpenReadOnly(path string, key seal.Key) (*Journal, error) {
 	if err != nil {
 		return nil, err
 	}
-	j := &Journal{path: path, cipher: facts, ledger: ledger{shares: newShares()}, log: usage{shares: newShares()}}
-	j.redo.path = path + redoSuffix
+	j := &Journal{path: path, cipher: facts, redo: redoLog{path: path + redoSuffix}}
 	if _, err := j.loadOverlay(); err != nil { // Open reports a loss
 		return nil, fmt.Errorf("opening the journal %s: %w", path, err)
 	}

@@ -110,7 +110,7 @@ func (j *Journal) Usage() Usage {
 func (j *Journal) FitsShare(hookHash string) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.ledger.shares.of(hookHash)+2*maxLedgerEntryBytes > j.limits.LedgerBytes-j.ledger.bytes {
+	if j.ledger.shares[hookNumber(hookHash)]+2*maxLedgerEntryBytes > j.limits.LedgerBytes-j.ledger.bytes {
 		return ErrShareFull
 	}
 	return nil

@@ -258,34 +258,11 @@ func parseShare(value []byte) (s share, ok bool) {
 }
 
 // shares counts the bytes of each hook in the ledger or in the log.
-type shares struct {
-	bytes   map[uint32]int64
-	changes []change // the changes since the call of begin
-}
+type shares map[uint32]int64
 
-type change struct {
-	hook  uint32
-	bytes int64
-}
-
-func newShares() shares { return shares{bytes: map[uint32]int64{}} }
-
-func (s *shares) of(hookHash string) int64 { return s.bytes[hookNumber(hookHash)] }
-
-func (s *shares) change(hook uint32, bytes int64) {
-	s.changes = append(s.changes, change{hook, bytes})
-	s.bytes[hook] += bytes
-	if s.bytes[hook] == 0 {
-		delete(s.bytes, hook)
+func (s shares) change(hook uint32, bytes int64) {
+	s[hook] += bytes
+	if s[hook] == 0 {
+		delete(s, hook)
 	}
-}
-
-// begin starts to record the changes of a transaction, so that undo can revert them if it fails.
-func (s *shares) begin() { s.changes = s.changes[:0] }
-
-func (s *shares) undo() {
-	for _, c := range s.changes {
-		s.change(c.hook, -c.bytes)
-	}
-	s.begin()
 }

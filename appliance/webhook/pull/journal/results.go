@@ -38,7 +38,7 @@ func (j *Journal) readResults(t trees) error {
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	uncounted := ledger{shares: newShares()} // Open counts later
+	uncounted := ledger{shares: shares{}} // Open counts later
 	for saved, size := parseFrame(rest); size > 0; saved, size = parseFrame(rest) {
 		rest = rest[min(size, len(rest)):]
 		for _, r := range saved {

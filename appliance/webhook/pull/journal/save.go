@@ -177,7 +177,7 @@ func (j *Journal) makeRoom(t trees, now time.Time) error {
 		return nil
 	}
 	max := j.limits.LogBytes - j.limits.LogBytes/roomParts
-	share, isNeeded := max/int64(len(j.log.shares.bytes)), j.needed(t.log)
+	share, isNeeded := max/int64(len(j.log.shares)), j.needed(t.log)
 	staysLast := func(key []byte, _ head) bool { return isNeeded(key) }
 	staysFirst := func(key []byte, h head) bool { return (h.failed && j.isOwed(t.log, key)) || isNeeded(key) }
 	for _, stays := range []func([]byte, head) bool{staysFirst, staysLast} {
@@ -196,7 +196,7 @@ func (j *Journal) removeOldest(t trees, now time.Time, max, part int64, stays fu
 	if j.log.bytes <= max {
 		return nil
 	}
-	total, taken := j.log.bytes, maps.Clone(j.log.shares.bytes)
+	total, taken := j.log.bytes, maps.Clone(j.log.shares)
 	var oldest [][]byte
 	for key, h := range j.settled(t.log) {
 		if total <= max {

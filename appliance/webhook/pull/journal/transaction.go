@@ -38,9 +38,8 @@ func (j *Journal) change(d durability, fn func(trees) error) error {
 	if j.isReadOnly() {
 		return errReadOnly
 	}
-	j.ledger.shares.begin()
-	j.log.shares.begin()
-	ledgerBefore, forgottenBefore, logBefore := j.ledger.bytes, j.ledger.forgotten, j.log
+	ledgerBefore, logBefore := j.ledger, j.log
+	j.ledger.shares, j.log.shares = maps.Clone(j.ledger.shares), maps.Clone(j.log.shares)
 	next, own := &overlay{changes: changes{}}, changes{}
 	err := j.viewFile(func(tx *bbolt.Tx) error {
 		next.commit = tx.ID()
@@ -51,10 +50,7 @@ func (j *Journal) change(d durability, fn func(trees) error) error {
 		err = j.write(d, next, own)
 	}
 	if err != nil {
-		j.owed = nil
-		j.ledger.shares.undo()
-		j.log.shares.undo()
-		j.ledger.bytes, j.ledger.forgotten, j.log = ledgerBefore, forgottenBefore, logBefore
+		j.ledger, j.log, j.owed = ledgerBefore, logBefore, nil
 	}
 	return err
 }
