@@ -95,3 +95,24 @@ func TestEd25519KeyImpliesAnAgreementKey(t *testing.T) {
 		t.Errorf("got %+v, %v", o, err)
 	}
 }
+
+// Release 13 has written raw parts with A256GCM, and the form still does.
+func TestRawPartsAreWrittenWithXC20PAndOpenWithEachCipher(t *testing.T) {
+	bob, piece := newPerson(t, "bob"), []byte("a piece")
+	written, err := (&RawSealer{To: bob.Party}).Seal(piece)
+	check(t, err)
+	h, err := decodeHeader[header](protectedOf(strings.NewReader(string(written))))
+	if err != nil || h.Cipher != xChaCha {
+		t.Errorf("the cipher is %q, %v; want %q", h.Cipher, err, xChaCha)
+	}
+	parts := [][]byte{written}
+	for _, h.Cipher = range []string{gcm, cbcHMAC} {
+		parts = append(parts, sealed(t, piece, h, nil, bob))
+	}
+	for i, part := range parts {
+		opened, err := bob.open(part)
+		if files := opened.Message.Attachments; err != nil || len(files) != 1 || string(files[0].Content) != string(piece) {
+			t.Errorf("part %d has %+v, %v; want %q", i, files, err, piece)
+		}
+	}
+}

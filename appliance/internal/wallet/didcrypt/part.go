@@ -29,13 +29,13 @@ type RawSealer struct {
 	buffers buffers
 }
 
-// Seal is like SealPart. The next call overwrites the envelope.
+// Seal is like SealPart, with a cipher that is fast without instructions for AES. The next call overwrites the envelope.
 func (s *RawSealer) Seal(piece []byte) ([]byte, error) {
 	keys, err := usable(s.To.Agreement, nil)
 	if err != nil {
 		return nil, err
 	}
-	return s.buffers.encrypt(piece, header{Algorithm: anoncrypt, Cipher: gcm, Content: rawType, Part: []byte("true")}, nil, keys)
+	return s.buffers.encrypt(piece, header{Algorithm: anoncrypt, Cipher: xChaCha, Content: rawType, Part: []byte("true")}, nil, keys)
 }
 
 func (h header) isOfRawPart() bool {
