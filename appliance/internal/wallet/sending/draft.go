@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"hash"
 	"hash/crc32"
 	"io"
 	"io/fs"
@@ -17,6 +18,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"golang.org/x/crypto/blake2b"
 
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
@@ -64,10 +67,11 @@ type Draft struct {
 	Text   string
 	Thread string // it may be ""
 
-	files     []file
-	id        string
-	written   time.Time // zero means now
-	fromPrior string    // optional; not part of the digest that detects a repeat
+	files      []file
+	id         string
+	written    time.Time // zero means now
+	fromPrior  string    // optional; not part of the digest that detects a repeat
+	usesBLAKE2 bool      // see newHash
 }
 
 // file is an attachment of a draft.
@@ -83,14 +87,13 @@ type file struct {
 
 	// These are set once the file has been read.
 	mediaType string
-	sum       []byte // SHA-256
+	sum       []byte // for the digest
 	checksum  []byte // CRC-32, with which a second reading shows a change faster
 }
 
 // Attach adds a file, with the media type that its bytes have.
 func (d *Draft) Attach(name string, content []byte) {
-	sum := sha256.Sum256(content)
-	d.files = append(d.files, file{name: name, size: int64(len(content)), content: content, mediaType: mediaTypeOf(content), sum: sum[:]})
+	d.files = append(d.files, file{name: name, size: int64(len(content)), content: content, mediaType: mediaTypeOf(content)})
 }
 
 // AttachReader adds a file that is read later. Writer.Send may open it twice, and fails if it has changed meanwhile. A
@@ -139,7 +142,18 @@ func (d Draft) fileBytes() (sum int64) {
 // isLarge reports whether the draft can only go in parts.
 func (d Draft) isLarge() bool { return d.Bytes() > MaxWholeBytes }
 
-// read takes the files into memory. Of a large draft it takes only the digests, if a send can repeat it or a file may change.
+// newHash returns the hash for the digest. Without instructions for SHA-256, BLAKE2b is several times as fast. A checksum
+// would not do, because all files that end with their own CRC have the same one.
+func (d Draft) newHash() hash.Hash {
+	if !d.usesBLAKE2 {
+		return sha256.New()
+	}
+	h, _ := blake2b.New512(nil) // only a key can be wrong
+	return h
+}
+
+// read takes the files into memory, and hashes them if a send can repeat the draft. A large draft stays on the disk, and is
+// read only for that hash, or if a file may change.
 func (d Draft) read(ctx context.Context, notify notice.Func, isRepeatable bool) error {
 	needsDigests := isRepeatable || slices.ContainsFunc(d.files, func(f file) bool { return f.mayChange })
 	isKept := !d.isLarge()
@@ -151,20 +165,25 @@ func (d Draft) read(ctx context.Context, notify notice.Func, isRepeatable bool) 
 	defer task.End()
 	var done int64
 	for i := range d.files {
-		err := d.files[i].read(ctx, isKept, func(bytes int) {
-			done += int64(bytes)
+		h := d.newHash()
+		err := d.files[i].read(ctx, isKept, func(piece []byte) {
+			if done += int64(len(piece)); isRepeatable {
+				h.Write(piece)
+			}
 			task.Move("reading", done)
 		})
 		if err != nil {
 			return err
 		}
+		d.files[i].sum = h.Sum(nil)
 	}
 	return nil
 }
 
-// read reads a file that is not in memory, and calls moved with the size of each piece.
-func (f *file) read(ctx context.Context, isKept bool, moved func(int)) error {
+// read calls take with each piece of the file. With isKept, the file is in memory afterwards.
+func (f *file) read(ctx context.Context, isKept bool, take func([]byte)) error {
 	if f.open == nil {
+		take(f.content)
 		return nil
 	}
 	if isKept {
@@ -174,7 +193,7 @@ func (f *file) read(ctx context.Context, isKept bool, moved func(int)) error {
 		if err != nil {
 			return err
 		}
-		if moved(len(piece)); isKept {
+		if take(piece); isKept {
 			f.content = append(f.content, piece...)
 		}
 	}
@@ -220,7 +239,7 @@ func (f *file) readPieces(ctx context.Context, yield func([]byte) bool) (err err
 		f.size = max(f.size, opened.Size())
 	}
 	f.mediaType = mediaTypeOf(nil)
-	hash, check, buffer := sha256.New(), crc32.NewIEEE(), make([]byte, min(f.size, partBytes))
+	check, buffer := crc32.NewIEEE(), make([]byte, min(f.size, partBytes))
 	for left := f.size; left > 0; left -= partBytes {
 		piece := buffer[:min(left, partBytes)]
 		if _, err := io.ReadFull(r, piece); err == io.EOF || err == io.ErrUnexpectedEOF {
@@ -231,10 +250,7 @@ func (f *file) readPieces(ctx context.Context, yield func([]byte) bool) (err err
 		if left == f.size {
 			f.mediaType = mediaTypeOf(piece)
 		}
-		if check.Write(piece); f.sum == nil {
-			hash.Write(piece)
-		}
-		if !yield(piece) {
+		if check.Write(piece); !yield(piece) {
 			return nil
 		}
 	}
@@ -244,9 +260,7 @@ func (f *file) readPieces(ctx context.Context, yield func([]byte) bool) (err err
 	if isLonger || isRewritten {
 		return folder.ErrChanged
 	}
-	if f.checksum = check.Sum(nil); f.sum == nil {
-		f.sum = hash.Sum(nil)
-	}
+	f.checksum = check.Sum(nil)
 	return err
 }
 
@@ -282,7 +296,7 @@ func draftOf(m didcrypt.Message) Draft {
 // digest hashes the draft, its labels and both parties, with any keys of the recipient. It must follow read. Equal digests
 // identify a repeat, also of a letter of an earlier release.
 func (d Draft) digest(labels outbox.Labels, from did.ID, to did.Party) string {
-	h := sha256.New()
+	h := d.newHash()
 	fmt.Fprintf(h, "%q %q %x", from, to.ID, sha256.Sum256([]byte(d.Text)))
 	for _, key := range keysOf(to) {
 		fmt.Fprintf(h, " %x", key)

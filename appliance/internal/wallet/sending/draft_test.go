@@ -25,6 +25,7 @@ func TestOnlyTheSameMessageCountsAsARetry(t *testing.T) {
 	message := func(text, name, content string) Draft {
 		d := Draft{Text: text}
 		d.Attach(name, []byte(content))
+		wallettest.WantError(t, d.read(t.Context(), notice.Print, true), "")
 		return d
 	}
 	first := message("hi", "a", "b").digest(outbox.Labels{}, ann, bob)

@@ -115,7 +115,7 @@ func (p *parcel) cut(ctx context.Context) (*outbox.Upload, error) {
 		for i := range p.draft.files {
 			f, number := &p.draft.files[i], 0
 			if f.isInline {
-				if errRead = f.read(ctx, true, func(int) {}); errRead != nil && !yield(nil, errRead) {
+				if errRead = f.read(ctx, true, func([]byte) {}); errRead != nil && !yield(nil, errRead) {
 					return
 				}
 				continue

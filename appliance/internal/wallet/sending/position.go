@@ -2,7 +2,6 @@ package sending
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -72,8 +71,6 @@ func (f *file) removePositions() (geotag.Report, error) {
 	if f.open == nil {
 		report, err := f.scan(bytes.NewReader(f.content))
 		report.Apply(f.content, 0)
-		sum := sha256.Sum256(f.content)
-		f.sum, f.checksum = sum[:], nil
 		return report, err
 	}
 	original := *f

@@ -3,6 +3,9 @@ package sending
 import (
 	"context"
 	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -237,5 +240,36 @@ func TestAHeldLetterThatIsRefusedNamesAgainAndCanBeCancelled(t *testing.T) {
 	p.cancelAll(t)
 	if left := lettersIn(t, p.Mail); len(left) > 0 {
 		t.Errorf("the outbox has %+v, want it empty", left)
+	}
+}
+
+// video returns a large draft. Its file ends with its own CRC-32. All such files have the same CRC-32.
+func video(first byte) (d Draft) {
+	content := append([]byte{first}, make([]byte, MaxWholeBytes)...)
+	d.Attach("video", binary.LittleEndian.AppendUint32(content, crc32.ChecksumIEEE(content)))
+	return d
+}
+
+func TestOnlyTheSameLargeFileIsARepeat(t *testing.T) {
+	for name, isOld := range map[string]bool{"today's digest": false, "the digest of release 13": true} {
+		t.Run(name, func(t *testing.T) {
+			u := newUploading(t, 1)
+			u.offer = rawOffer
+			u.answerAll(relayOff, 'p')
+			wantLettersAfter := func(d Draft, want int) {
+				t.Helper()
+				wallettest.WantTemporary(t, u.send(t, d), true)
+				if got := len(u.letters(t)); got != want {
+					t.Fatalf("the outbox has %d letters, want %d", got, want)
+				}
+			}
+			wantLettersAfter(video(1), 1)
+			if isOld {
+				text := fmt.Sprintf(`%q %q %x "video" %x`, u.self(t), u.To, sha256.Sum256(nil), sha256.Sum256(video(1).files[0].content))
+				u.edit(t, func(l *outbox.Letter) { l.Digest = fmt.Sprintf("%x", sha256.Sum256([]byte(text))) })
+			}
+			wantLettersAfter(video(1), 1)
+			wantLettersAfter(video(2), 2)
+		})
 	}
 }
