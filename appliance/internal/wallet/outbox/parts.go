@@ -106,8 +106,8 @@ func (u *Upload) isValid() bool {
 	return len(u.Parts) > 0 && u.Start >= 0 && !slices.ContainsFunc(u.Parts, func(p Part) bool { return p.Size <= 0 || p.Size > maxFile })
 }
 
-// SaveParts writes the parts of an upload, holds two in memory at a time, and adds each to u.Parts. They are on the disk
-// when it returns without an error, and are removed after one. Unlock removes them unless a letter with them was saved.
+// SaveParts writes the parts of an upload, holds two in memory at a time, and adds each to u.Parts. It does not sync them,
+// so that a quick upload writes nothing. They are removed after an error, and by Unlock unless a letter with them was saved.
 func (s *Slot) SaveParts(u *Upload, envelopes iter.Seq2[[]byte, error]) (err error) {
 	if err := s.inPlace(); err != nil {
 		return err
@@ -139,7 +139,28 @@ func (s *Slot) SaveParts(u *Upload, envelopes iter.Seq2[[]byte, error]) (err err
 			return err
 		}
 	}
-	return f.Sync()
+	return nil
+}
+
+// SyncParts puts any parts on the disk. Until then a power cut can damage them.
+func (s *Slot) SyncParts() error {
+	f, err := durable.OpenFile(s.box.path(s.id+partsSuffix), os.O_WRONLY, 0) // Windows syncs only a file that is open for writing
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return cmp.Or(f.Sync(), f.Close())
+}
+
+// HasDamagedPart reads all parts of an upload, and reports whether one is not what was saved.
+func (s *Slot) HasDamagedPart(u *Upload) bool {
+	for i := range u.Parts {
+		if _, err := s.Part(u, i); errors.Is(err, ErrDamagedPart) {
+			return true
+		}
+	}
+	return false
 }
 
 // Part returns the envelope of a part, counted from 0. The error may be ErrDamagedPart, or that of CheckParts. The file is open

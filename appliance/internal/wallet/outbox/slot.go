@@ -77,12 +77,15 @@ func (s *Slot) inPlace() error {
 	return nil
 }
 
-// Unlock ends the use of the slot. It removes the files that its letter no longer needs.
+// Unlock ends the use of the slot. It removes the files that its letter no longer needs, and syncs the parts of one that waits.
 func (s *Slot) Unlock() {
 	if s.inPlace() == nil {
 		l, err := s.box.Letter(s.id)
 		for _, path := range s.box.leftovers(s.id, l, err) {
 			durable.Remove(path) // Find tries again
+		}
+		if l.Unattended().State == Waiting {
+			s.SyncParts() // only a killed send leaves them unsynced, and after a failure the letter still has its chance
 		}
 		durable.Remove(s.lock.Name()) // one that stays is used again
 	}

@@ -81,9 +81,12 @@ func (o *outgoing) wait(next outbox.Letter, t try) error {
 	o.letter = next
 	errSave := o.errSave
 	if errSave == nil {
+		errSave = o.slot.SyncParts()
+	}
+	isKept := errSave == nil && next.Resumes
+	if errSave == nil {
 		errSave = o.makingRoom(o.update)
 	}
-	isKept := o.errSave == nil && next.Resumes
 	switch {
 	case errSave != nil && !isKept:
 		o.leaveToRepeat(sent.NotSent)
@@ -103,7 +106,7 @@ func (o *outgoing) concludeInterrupted(ctx context.Context, err error) error {
 		return fmt.Errorf("%w; the message was not sent", err)
 	case o.errSave != nil:
 		return fmt.Errorf("%w; the message may have arrived, so a repeat may show it twice: %v", err, o.errSave)
-	case saved.Resumes && mayGoOn:
+	case saved.Resumes && mayGoOn && o.slot.SyncParts() == nil:
 		return cli.Temporary(o.waiting(err))
 	}
 	if errSave := o.leaveAs(saved.State); errSave != nil && saved.Resumes {

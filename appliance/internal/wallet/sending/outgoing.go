@@ -30,8 +30,8 @@ type outgoing struct {
 	book  contacts.Book
 	box   outbox.Outbox
 	flags LetterFlags
-	// leavesOthers means that the caller tries the letters to other recipients, and leavesUpload that it makes a long upload.
-	leavesOthers, leavesUpload bool
+	// leavesOthers means that the caller tries the letters to other recipients.
+	leavesOthers bool
 
 	chosen  *choice       // nil until the relays have been asked
 	earlier outbox.Letter // the letter that this one repeats, as it was found, or the zero value

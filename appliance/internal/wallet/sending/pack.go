@@ -137,6 +137,10 @@ func (p *parcel) cut(ctx context.Context) (*outbox.Upload, error) {
 			}
 		}
 	})
+	mustLast := p.letter.State == outbox.Waiting || p.leavesUpload // no repeat would bring the files again
+	if err == nil && mustLast {
+		err = p.slot.SyncParts()
+	}
 	if err != nil && errRead == nil {
 		return nil, p.unsaved(err)
 	}

@@ -34,6 +34,7 @@ type parcel struct {
 	lookupTime    time.Duration
 	known         *try          // a failure that stands for the next attempt, or nil
 	isThereToSend bool          // the command has no other work
+	leavesUpload  bool          // the letter comes from a page, and Follow makes a long upload
 	retry         time.Duration // how long each envelope of an upload is retried
 	relays        []*relay
 	taker         *relay // the one that has decided the shape, or nil

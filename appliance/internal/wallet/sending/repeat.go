@@ -86,7 +86,9 @@ func (o *outgoing) lockEarlier(ctx context.Context, e entry) bool {
 	l, envelope, err := slot.Load()
 	hasOldKeys := o.party.ID != "" && !l.Draft && !hasKeys(o.party, l.Keys)
 	lacksParts := l.Upload != nil && slot.CheckParts() != nil
-	isUsable := l.Size > 0 && !l.IsTooLate() && !hasOldKeys && !lacksParts
+	isTorn := l.Upload != nil && !l.MayHaveArrived() && slot.HasDamagedPart(l.Upload)
+	isReplaced := isTorn && removeLetter(slot, e, sent.GivenUp) == nil // it could still arrive, if a relay has the damaged parts
+	isUsable := l.Size > 0 && !l.IsTooLate() && !hasOldKeys && !lacksParts && !isReplaced
 	isGone := !isUsable && l.State != outbox.Sent
 	if isGone || err != nil {
 		slot.Unlock()

@@ -220,6 +220,9 @@ func (u *uploader) postPart(ctx context.Context, r *relay) error {
 		}
 	}
 	err := f.takeFirst()
+	if errors.Is(err, outbox.ErrDamagedPart) && u.letter.MayHaveArrived() { // it keeps its bytes for the relay that has all parts
+		return unfit{fmt.Errorf("the message may have arrived, and %v; if it has not, send it with --again", err)}
+	}
 	if unread, ok := errors.AsType[outboxError](err); ok {
 		u.fail(unread.error)
 		return context.Cause(ctx)
