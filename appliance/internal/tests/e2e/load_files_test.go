@@ -33,7 +33,45 @@ func fileCosts() (rows []comparison) {
 		add(fmt.Sprintf("the Go client with %d,000 envelopes of 1 KiB, ms", times), goClient(times*1000, 1<<10))
 		add(fmt.Sprintf("the Go client with %d envelopes of 1 MiB, ms", 5*times), goClient(5*times, 1<<20))
 	}
-	return rows
+	add("a file of 140 MB, ms of processor time", processorTimeOfAFile(140_000_000))
+	add("a file of 140 MB without instructions for AES and SHA, ms of processor time",
+		processorTimeOfAFile(140_000_000, "GODEBUG=cpu.aes=off,cpu.sha=off,cpu.avx2=off"))
+	return append(rows, comparison{"a file of 40 MB, KB that send writes for each MB", map[string]measurement{onCard: writesOfSend(40_000_000)}})
+}
+
+// processorTimeOfAFile measures the sum for send, the relay and read, which all have env.
+func processorTimeOfAFile(size int, env ...string) measurement {
+	return eachSide(func(t *testing.T, s side) figure {
+		r, content := s.start(t, append(roomOfTheGuide(), env...)...), noiseOf(size)
+		ann, ben := s.newPenPal(t, r, env...), s.newPenPal(t, r, env...)
+		s.run(t, ann.command("contact", "add", "Ben", string(ben.DID)))
+		s.run(t, ann.command("read"))
+		before := r.processorTime(t)
+		_, sending := s.run(t, ben.command("send", string(ann.DID), "here it is", "--attach", savedAs(t, "it", content)))
+		_, reading := s.run(t, ann.command("read"))
+		used := sending + reading + r.processorTime(t) - before
+		wantContent(t, ann.path("identity.mail/files/1/it"), content)
+		return figure{value: used.Seconds() * 1000}
+	})
+}
+
+// writesOfSend measures what the sender's card gets, also after the command. The relay is on the machine's own disk.
+func writesOfSend(size int) measurement {
+	return eachSide(func(t *testing.T, s side) (f figure) {
+		r, content := newSide(t, s.program, onFile).start(t, roomOfTheGuide()...), noiseOf(size)
+		ann, ben := s.newPenPal(t, r), s.newPenPal(t, r, "HOME="+s.disk.dir)
+		s.run(t, ann.command("contact", "add", "Ben", string(ben.DID)))
+		s.run(t, ann.command("read"))
+		send := ben.command("send", string(ann.DID), "here it is", "--attach", savedAs(t, "it", content))
+		s.disk.measure(t, &f.written, func() {
+			s.run(t, send)
+			command(t, "sync", "--file-system", s.disk.dir)
+		})
+		s.run(t, ann.command("read"))
+		wantContent(t, ann.path("identity.mail/files/1/it"), content)
+		f.value = 1000 * float64(f.written.Bytes) / float64(size)
+		return f
+	})
 }
 
 // attachment adds so many bytes to a send. It returns a file among them, by its path below the saved attachment.
