@@ -85,7 +85,7 @@ func (s *Slot) Unlock() {
 			durable.Remove(path) // Find tries again
 		}
 		if l.Unattended().State == Waiting {
-			s.SyncParts() // only a killed send leaves them unsynced, and after a failure the letter still has its chance
+			s.SyncParts() // its send may have been killed; after a failure, Part still finds any damage
 		}
 		durable.Remove(s.lock.Name()) // one that stays is used again
 	}

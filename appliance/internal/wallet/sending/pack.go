@@ -137,7 +137,7 @@ func (p *parcel) cut(ctx context.Context) (*outbox.Upload, error) {
 			}
 		}
 	})
-	mustLast := p.letter.State == outbox.Waiting || p.leavesUpload // no repeat would bring the files again
+	mustLast := p.letter.State == outbox.Waiting || p.leavesUpload // this may become the only copy of the files
 	if err == nil && mustLast {
 		err = p.slot.SyncParts()
 	}

@@ -43,7 +43,7 @@ func TestTheOutboxGivesUpATornUpload(t *testing.T) {
 	u.wantFiles(t, "")
 }
 
-// leaveUnconfirmed sends a draft whose message the first relay stores without a confirmation, and then tears its parts.
+// leaveUnconfirmed sends a draft, and then tears a part. The first relay stores the message, and does not confirm it.
 func (u uploading) leaveUnconfirmed(t *testing.T, d Draft) arrival {
 	t.Helper()
 	u.answerWith(func(q request) answer {
