@@ -19,8 +19,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/crypto/blake2b"
-
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
@@ -142,14 +140,12 @@ func (d Draft) fileBytes() (sum int64) {
 // isLarge reports whether the draft can only go in parts.
 func (d Draft) isLarge() bool { return d.Bytes() > MaxWholeBytes }
 
-// newHash returns the hash for the digest. Without instructions for SHA-256, BLAKE2b is several times as fast. A checksum
-// would not do, because all files that end with their own CRC have the same one.
+// newHash returns the hash for the digest. A CRC would not do, because all files that end with their own have the same one.
 func (d Draft) newHash() hash.Hash {
-	if !d.usesBLAKE2 {
-		return sha256.New()
+	if d.usesBLAKE2 {
+		return didcrypt.NewBLAKE2()
 	}
-	h, _ := blake2b.New512(nil) // only a key can be wrong
-	return h
+	return sha256.New()
 }
 
 // read takes the files into memory, and hashes them if a send can repeat the draft. A large draft stays on the disk, and is
