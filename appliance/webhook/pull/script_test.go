@@ -46,9 +46,10 @@ func (h *home) interrupt(isScript, kill bool) (pull.Delivery, journal.Entry) {
 	h.awaitAcks(1)
 	e, errFind := log.Journal.Find(1)
 	file, errRead := os.ReadFile(h.journal)
+	redo, errRedo := os.ReadFile(h.journal + "-redo")
 	stop()
 	if kill {
-		errRead = errors.Join(errRead, os.WriteFile(h.journal, file, 0o600))
+		errRead = errors.Join(errRead, errRedo, os.WriteFile(h.journal, file, 0o600), os.WriteFile(h.journal+"-redo", redo, 0o600))
 	}
 	if err := errors.Join(errFind, errRead); err != nil {
 		h.Fatal(err)

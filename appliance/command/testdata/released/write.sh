@@ -10,7 +10,7 @@
 # The parts from wallet on need release 4 or later. Those from paused on need release 5, from lost on release 6,
 # from copies on release 7, from fallback on release 8, from tries on release 9, from links on release 10, from
 # parts on release 11, from uploads on release 12, and from folder on release 13. The part nightly needs the recovery key of
-# whole. The parts form and parts need Node.js 26 or later.
+# whole. The parts form and parts need Node.js 26 or later. The part results needs release 13 or earlier.
 # All parts but home need the identity, the pairing and the hooks in FOLDER, which home writes. The script runs as the
 # user 1000 in namespaces of its own, without a network. It needs age, curl, ip, jq, openssl, python3, Redis and Tor.
 #
@@ -1313,7 +1313,7 @@ write_rows() {
 }
 
 # write_killed leaves the whole state folder of a pull that was killed in the second of three deliveries. The first is accepted
-# only according to the file of results. The hook passes the output of its script on to senders.
+# only according to the file beside the journal. The hook passes the output of its script on to senders.
 write_killed() {
 	local pull body
 	new_home
@@ -1325,7 +1325,7 @@ write_killed() {
 	for body in first second third; do call "$(hook shop)" -d $body; done
 	holdmail pull --relay $url --exec ~/program &
 	pull=$!
-	await test -e hangs -a -s "$state/pull-ledger.db-results"
+	await test -e hangs
 	kill -9 $pull
 	wait $pull || true
 	stop "$relay"

@@ -135,7 +135,7 @@ func (l *logReader) listFile(ctx context.Context, q query) ([]journal.Entry, err
 	return found, err
 }
 
-// isUnchanged needs no look at the file of recent results: whoever writes that has changed the journal by opening it.
+// isUnchanged needs no look at the redo log: whoever writes that has changed the journal by opening it.
 func isUnchanged(before, now fs.FileInfo) bool {
 	return before != nil && before.ModTime().Equal(now.ModTime()) && before.Size() == now.Size()
 }

@@ -50,3 +50,23 @@ func TestRelease12RefusesAFileUntilItsRedoLogIsCommitted(t *testing.T) {
 	r.Run = []string{old}
 	c.wantServed(t, r)
 }
+
+// Release 13 does not know the redo log of the journal, and must not run without the deliveries in it.
+func TestRelease13RefusesAJournalUntilItsRedoLogIsCommitted(t *testing.T) {
+	t.Parallel()
+	old := buildCommit(t, "f10124920b8d9bdb97a6e9857b346a470428b845",
+		"-X 'github.com/holdmail/holdmail/cmd/holdmail/internal/shared/installed.Root="+machineRoot+"'")
+	h, _, hooks := homeWithProgram(t, nil, "door")
+	for _, body := range []string{"creates the redo log", "is in that log"} {
+		h.deliver(t, hooks["door"], body)
+		h.drained(t)
+	}
+	h.kill(t)
+	if _, said, _ := outcomeOf(t, h.holdmail(old, "hook", "log")); !strings.Contains(said, "run the newer holdmail") {
+		t.Errorf("after a kill, release 13 says %q, want that it needs the newer holdmail", said)
+	}
+	h.run(t, "hook", "log")
+	if log, said, _ := outcomeOf(t, h.holdmail(old, "hook", "log", "--json")); strings.Count(log, `"deliveryId"`) != 2 {
+		t.Errorf("release 13 prints %s%s, want both deliveries", log, said)
+	}
+}

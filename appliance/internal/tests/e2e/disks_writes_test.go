@@ -3,8 +3,10 @@
 package e2e
 
 import (
+	"fmt"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/internal/tests/e2e/internal/faultdisk"
@@ -49,6 +51,26 @@ func TestALoneDepositCostsOneFlush(t *testing.T) {
 	t.Parallel()
 	if flushes, bytes := depositsOnACard(t, 1<<10, 1100); flushes > 1.1 || bytes > 6500 {
 		t.Errorf("a deposit costs %.2f flushes and %.0f bytes, want at most 1.1 and 6500", flushes, bytes)
+	}
+}
+
+// The webhooks fill the redo log of the journal more than once. Release 13 took 3.1 flushes and 72,000 bytes.
+func TestALoneWebhookCostsPullOneFlush(t *testing.T) {
+	t.Parallel()
+	const n = 100
+	card := untimedCard(t)
+	h, _, hooks := homeWithProgram(t, []string{"--state", filepath.Join(card.Dir, "state")}, "door")
+	h.deliver(t, hooks["door"], "creates the redo log")
+	h.drained(t)
+	got := card.Measure(t, func() {
+		for i := range n {
+			h.deliver(t, hooks["door"], fmt.Sprint(i, strings.Repeat("x", 8000)))
+			h.drained(t)
+		}
+	})
+	t.Logf("%d webhooks cost %d flushes and %d bytes", n, got.Flushes, got.Bytes)
+	if got.Flushes < n || got.Flushes > n*13/10 || got.Bytes > n*28_000 {
+		t.Errorf("want 1 to 1.3 flushes, and at most 28000 bytes for each")
 	}
 }
 

@@ -101,3 +101,23 @@ func TestPowerCutsMarkWhatPullMayHaveRun(t *testing.T) {
 		}
 	})
 }
+
+// Once a webhook has left the relay, the journal has the only copy. The webhooks fill its redo log more than once.
+func TestPowerCutsLeaveEachLoneWebhookThatHasLeftTheRelay(t *testing.T) {
+	t.Parallel()
+	disk := faultdisk.NewRecorded(t)
+	h, _, hooks := homeWithProgram(t, []string{"--state", filepath.Join(disk.Dir, "state")}, "door")
+	b := &backlogOnRecord{homeComputer: h, disk: disk}
+	for i := range 100 {
+		b.starts = append(b.starts, disk.Now())
+		h.deliver(t, hooks["door"], fmt.Sprint(i, strings.Repeat("x", 8000)))
+		h.drained(t)
+	}
+	h.stop(t)
+	b.cut(t, func(t testing.TB, folder string, started int) {
+		log := h.run(t, "hook", "log", "--json", "--state", filepath.Join(folder, "state"))
+		if got := strings.Count(log, `"deliveryId"`); got < started-1 {
+			t.Errorf("the log has %d deliveries after %d have left the relay", got, started-1)
+		}
+	})
+}

@@ -37,3 +37,35 @@ func TestWebhooksWaitForSpaceAtHome(t *testing.T) {
 	h.drained(t)
 	p.await(t, "/full", http.StatusOK, 6)
 }
+
+// The results go to the redo log, and the space that was set aside takes their commit.
+func TestAPullThatIsKilledOnAFullDiskRepeatsNothing(t *testing.T) {
+	t.Parallel()
+	state := mountTmpfs(t)
+	h, p, hooks := homeWithProgram(t, []string{"--state", state}, "full")
+	sent := 0
+	deliver := func(n int) {
+		for range n {
+			sent++
+			h.deliver(t, hooks["full"], fmt.Sprint(sent, strings.Repeat("x", 2000)))
+		}
+		p.await(t, "/full", http.StatusOK, sent)
+		h.drained(t)
+	}
+	accepted := func() int { return strings.Count(h.run(t, "hook", "log", "--json", "--state", state), `"accepted"`) }
+	deliver(20)
+	ballast := filepath.Join(state, "ballast")
+	fill(t, ballast)
+	deliver(1)
+	countDown(t, time.Minute, func() (int, string) { return sent - accepted(), h.log.String() })
+	h.kill(t)
+	fill(t, ballast)
+	if got := accepted(); got != sent {
+		t.Errorf("the log has %d results on the full disk, want %d", got, sent)
+	}
+	if err := os.Remove(ballast); err != nil {
+		t.Fatal(err)
+	}
+	h.start(t, hooks["full"])
+	deliver(1)
+}
