@@ -175,7 +175,7 @@ func (j *Journal) count() error {
 }
 
 // Close commits the redo log and closes the file. It writes the list of free pages, which makes the next Open fast. A full
-// disk may be too full for that commit. The next Open does not need the list, and finds the changes in the redo log.
+// disk may be too full for both. The next Open does not need the list, and finds the changes in the redo log.
 func (j *Journal) Close() error {
 	if j.isReadOnly() {
 		return nil
@@ -183,6 +183,9 @@ func (j *Journal) Close() error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.redo.close()
+	if j.overlay.Load() != nil { // a commit of its own needs no space for the list, and outlasts damage to the last one
+		_ = j.commit(changes{}.writeTo)
+	}
 	j.db.NoFreelistSync = false
 	_ = j.commit(func(tx *bbolt.Tx) error {
 		if j.Interrupted() {

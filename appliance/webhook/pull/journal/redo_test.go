@@ -240,6 +240,20 @@ func TestAFileThatIsOlderThanItsRedoLogIsReported(t *testing.T) {
 	older.copyWith("-redo", f.content(f.redoPath())).wantLoss("a c")
 }
 
+// bbolt then uses the commit before the last.
+func TestDamageToTheLastCommitOfAStopLosesNothing(t *testing.T) {
+	f := newFixture(t)
+	f.backlog("a")
+	f.save("b", journal.Waiting)
+	check(t, f.Close())
+	for page := range 2 {
+		after, content := f.killed(), f.content(f.path)
+		content[page*block+64] ^= 1 // in the number of the commit
+		check(t, os.WriteFile(after.path, content, 0o600))
+		after.wantRecovered("a b")
+	}
+}
+
 func TestARedoLogThatCannotBeReadIsKept(t *testing.T) {
 	f := newFixture(t)
 	f.backlog("a")
