@@ -86,7 +86,7 @@ func (j *Journal) commit(fn func(*bbolt.Tx) error) error {
 		return j.judgeDamage(err)
 	}
 	j.overlay.Store(nil)
-	if j.redo.file == nil { // a file that stays has no effect
+	if j.redo.file == nil { // a file that stays is ignored
 		_, _ = durable.Remove(j.redo.path), durable.Remove(j.path+resultsSuffix)
 	}
 	return nil
