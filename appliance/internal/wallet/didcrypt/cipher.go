@@ -4,10 +4,8 @@ import (
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/rand"
-	"hash"
 
 	josecipher "github.com/go-jose/go-jose/v4/cipher"
-	"golang.org/x/crypto/blake2b"
 	"golang.org/x/crypto/chacha20poly1305"
 )
 
@@ -77,12 +75,6 @@ func (c contentCipher) open(e *jwe, key []byte) ([]byte, error) {
 		return nil, ErrDecrypt
 	}
 	return content, nil
-}
-
-// NewBLAKE2 returns BLAKE2b-512, which is faster than SHA-256 on a processor without instructions for that.
-func NewBLAKE2() hash.Hash {
-	h, _ := blake2b.New512(nil) // only a key can be wrong
-	return h
 }
 
 func random(n int) []byte {

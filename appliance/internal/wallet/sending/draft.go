@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"hash"
 	"hash/crc32"
+	"hash/crc64"
 	"io"
 	"io/fs"
 	"iter"
@@ -65,11 +66,10 @@ type Draft struct {
 	Text   string
 	Thread string // it may be ""
 
-	files      []file
-	id         string
-	written    time.Time // zero means now
-	fromPrior  string    // optional; not part of the digest that detects a repeat
-	usesBLAKE2 bool      // see newHash
+	files     []file
+	id        string
+	written   time.Time // zero means now
+	fromPrior string    // optional; not part of the digest that detects a repeat
 }
 
 // file is an attachment of a draft.
@@ -140,10 +140,11 @@ func (d Draft) fileBytes() (sum int64) {
 // isLarge reports whether the draft can only go in parts.
 func (d Draft) isLarge() bool { return d.Bytes() > MaxWholeBytes }
 
-// newHash returns the hash for the digest. A CRC would not do, because all files that end with their own have the same one.
+// newHash returns the hash of a file for the digest. It tells the user's own files apart, so a large draft can do with a
+// CRC, which is fast on every processor. CRC-32 would not do: all files that end with their own have the same one.
 func (d Draft) newHash() hash.Hash {
-	if d.usesBLAKE2 {
-		return didcrypt.NewBLAKE2()
+	if d.isLarge() {
+		return crc64.New(crc64.MakeTable(crc64.ECMA))
 	}
 	return sha256.New()
 }
@@ -290,9 +291,9 @@ func draftOf(m didcrypt.Message) Draft {
 }
 
 // digest hashes the draft, its labels and both parties, with any keys of the recipient. It must follow read. Equal digests
-// identify a repeat, also of a letter of an earlier release.
+// identify a repeat. Unless the draft is large, an earlier release has made the same digest.
 func (d Draft) digest(labels outbox.Labels, from did.ID, to did.Party) string {
-	h := d.newHash()
+	h := sha256.New()
 	fmt.Fprintf(h, "%q %q %x", from, to.ID, sha256.Sum256([]byte(d.Text)))
 	for _, key := range keysOf(to) {
 		fmt.Fprintf(h, " %x", key)
