@@ -70,6 +70,7 @@ type Draft struct {
 	id        string
 	written   time.Time // zero means now
 	fromPrior string    // optional; not part of the digest that detects a repeat
+	usesCRC   bool      // see newHash
 }
 
 // file is an attachment of a draft.
@@ -143,7 +144,7 @@ func (d Draft) isLarge() bool { return d.Bytes() > MaxWholeBytes }
 // newHash returns the hash of a file for the digest. It tells the user's own files apart, so a large draft can do with a
 // CRC, which is fast on every processor. CRC-32 would not do: all files that end with their own have the same one.
 func (d Draft) newHash() hash.Hash {
-	if d.isLarge() {
+	if d.usesCRC {
 		return crc64.New(crc64.MakeTable(crc64.ECMA))
 	}
 	return sha256.New()
@@ -291,7 +292,7 @@ func draftOf(m didcrypt.Message) Draft {
 }
 
 // digest hashes the draft, its labels and both parties, with any keys of the recipient. It must follow read. Equal digests
-// identify a repeat. Unless the draft is large, an earlier release has made the same digest.
+// identify a repeat, also of a letter of an earlier release.
 func (d Draft) digest(labels outbox.Labels, from did.ID, to did.Party) string {
 	h := sha256.New()
 	fmt.Fprintf(h, "%q %q %x", from, to.ID, sha256.Sum256([]byte(d.Text)))
@@ -309,6 +310,9 @@ func (d Draft) digest(labels outbox.Labels, from did.ID, to did.Party) string {
 	}
 	if labels != (outbox.Labels{}) {
 		fmt.Fprintf(h, " tag %q as %q", labels.Tag, labels.Persona)
+	}
+	if d.usesCRC {
+		return "crc-" + hex.EncodeToString(h.Sum(nil))
 	}
 	return hex.EncodeToString(h.Sum(nil))
 }

@@ -42,6 +42,7 @@ type outgoing struct {
 // to others are retried meanwhile, so that neither waits for the other's relay.
 func (o *outgoing) send(ctx context.Context, p Retrier) error {
 	defer o.hangUp()
+	o.draft.usesCRC = o.draft.isLarge() && !slices.ContainsFunc(p.entries(), entry.needsSHA256)
 	if err := o.untimed(func() error { return o.draft.read(ctx, o.Notify, !o.flags.Again) }); err != nil {
 		return err
 	}

@@ -74,6 +74,9 @@ func (o *outgoing) equals(e entry) bool {
 	return isFromUnsent || e.Digest == o.draft.digest(o.options.Labels, from, did.Party{ID: o.to.DID})
 }
 
+// needsSHA256 reports whether the letter is large, and has the digest of release 13. Only that hash finds its repeat.
+func (e entry) needsSHA256() bool { return isLarge(e.Letter) && outbox.IsOldID(e.Digest) }
+
 // lockEarlier locks and loads a letter, and reports whether this send can still repeat it. Another command may have sent it meanwhile.
 func (o *outgoing) lockEarlier(ctx context.Context, e entry) bool {
 	slot, err := awaitSlot(ctx, e.box, e.ID, o.Notify)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
+	"fmt"
 	"hash/crc32"
 	"path/filepath"
 	"strings"
@@ -250,16 +251,25 @@ func video(first byte) (d Draft) {
 }
 
 func TestOnlyTheSameLargeFileIsARepeat(t *testing.T) {
-	u := newUploading(t, 1)
-	u.offer = rawOffer
-	u.answerAll(relayOff, 'p')
-	for i, tt := range []struct {
-		video   byte
-		letters int
-	}{{1, 1}, {1, 1}, {2, 2}} {
-		wallettest.WantTemporary(t, u.send(t, video(tt.video)), true)
-		if got := len(u.letters(t)); got != tt.letters {
-			t.Fatalf("after send %d the outbox has %d letters, want %d", i+1, got, tt.letters)
-		}
+	for name, isOld := range map[string]bool{"today's digest": false, "the digest of release 13": true} {
+		t.Run(name, func(t *testing.T) {
+			u := newUploading(t, 1)
+			u.offer = rawOffer
+			u.answerAll(relayOff, 'p')
+			wantLettersAfter := func(d Draft, want int) {
+				t.Helper()
+				wallettest.WantTemporary(t, u.send(t, d), true)
+				if got := len(u.letters(t)); got != want {
+					t.Fatalf("the outbox has %d letters, want %d", got, want)
+				}
+			}
+			wantLettersAfter(video(1), 1)
+			if isOld {
+				text := fmt.Sprintf(`%q %q %x "video" %x`, u.self(t), u.To, sha256.Sum256(nil), sha256.Sum256(video(1).files[0].content))
+				u.edit(t, func(l *outbox.Letter) { l.Digest = fmt.Sprintf("%x", sha256.Sum256([]byte(text))) })
+			}
+			wantLettersAfter(video(1), 1)
+			wantLettersAfter(video(2), 2)
+		})
 	}
 }
