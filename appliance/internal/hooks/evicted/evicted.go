@@ -1,4 +1,5 @@
-// Package evicted remembers for a week which hooks have lost failed deliveries because the log of pull was full.
+// Package evicted remembers for a week which hooks have lost failed deliveries because the log of pull was full,
+// and that its redo log was damaged.
 //
 // The journal writes the record, and doctor reads it. It is a file of its own beside the journal, which older releases
 // ignore. It has only hashes of hooks and times. The package does not know which failures count.
@@ -28,6 +29,9 @@ type Loss struct {
 
 // Losses maps the hashes of hooks to their losses.
 type Losses map[string]Loss
+
+// RedoLog stands in the place of a hash for what a damaged redo log has lost. Its hooks and times of receipt are unknown.
+const RedoLog = "redo"
 
 // Read returns the losses within a week of now from the folder of a journal. A missing or damaged file counts as empty.
 func Read(folder string, now time.Time) Losses {

@@ -190,9 +190,16 @@ func (f *findings) failure(ctx context.Context, h Computer, l *failedLog, key fa
 	}
 }
 
-// evicted reports the owed failures that a full log has removed, by hook. Their problem would otherwise end without a word.
+// evicted reports the owed failures that a full log has removed, by hook, and a damaged redo log. Their problem
+// would otherwise end without a word.
 func (f *findings) evicted(h Computer, l *failedLog) {
 	losses := evicted.Read(filepath.Dir(h.Files.Status), time.Now())
+	if loss, exists := losses[evicted.RedoLog]; exists {
+		f.Hint("compare holdmail hook log with what the senders have sent before that, and have them resend what it lacks; this hint ends after a week",
+			"at %s, after a crash, the redo log of the deliveries was damaged or missing, so some may be lost or have run twice",
+			loss.Evicted.Local().Format(time.DateTime)).Past("lost redo log", loss.Evicted)
+		delete(losses, evicted.RedoLog)
+	}
 	for _, hash := range slices.Sorted(maps.Keys(losses)) {
 		loss, subject := losses[hash], "a hook that is not in "+h.Files.Hooks
 		if hook, exists := l.hooks[hash]; exists {

@@ -38,3 +38,15 @@ func TestFailuresThatAFullLogHasRemovedGetAHintForAWeek(t *testing.T) {
 		}
 	}
 }
+
+func TestADamagedRedoLogGetsOneHint(t *testing.T) {
+	h, losses := homeWith(t, "site site-id"), evicted.Losses{}
+	losses.Add(evicted.RedoLog, time.Now(), time.Now())
+	if err := losses.Write(filepath.Dir(h.files.Status)); err != nil {
+		t.Fatal(err)
+	}
+	all := slices.DeleteFunc(h.check(t), func(f doctor.Finding) bool { return !strings.Contains(f.Hint, "resend") })
+	if len(all) != 1 || !strings.Contains(all[0].Text, "redo log of the deliveries was damaged") {
+		t.Errorf("got %+v, want one hint, which names the redo log", all)
+	}
+}

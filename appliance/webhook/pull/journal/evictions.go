@@ -46,6 +46,13 @@ func (j *Journal) noteEvictions(log tree, leaving [][]byte, now time.Time) {
 	_ = losses.Write(folder) // a missing hint must not stop the deliveries
 }
 
+// recordLostRedo lets doctor report a damaged redo log. Open reports it only once, and a service then starts again.
+func (j *Journal) recordLostRedo(now time.Time) {
+	losses := evicted.Read(filepath.Dir(j.path), now)
+	losses.Add(evicted.RedoLog, now, now)
+	_ = losses.Write(filepath.Dir(j.path))
+}
+
 // deleteCovered deletes the failures that another delivery of their event covers, and each event that loses its last failure.
 func (j *Journal) deleteCovered(log tree, lost map[[32]byte][]failure, isLeaving map[uint64]bool) {
 	isWanted := j.hasEvent(maps.Keys(lost))

@@ -70,6 +70,9 @@ func open(path string, key seal.Key, limits Limits) (*Journal, error) {
 	j := &Journal{db: db, path: path, cipher: facts, limits: limits, ledger: ledger{shares: shares{}}, log: usage{shares: shares{}}}
 	j.redo.path = path + redoSuffix
 	lost, err := j.loadOverlay()
+	if lost {
+		j.recordLostRedo(time.Now())
+	}
 	if err == nil {
 		err = j.initialize()
 	}

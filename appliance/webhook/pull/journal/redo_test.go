@@ -15,6 +15,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/holdmail/holdmail/appliance/internal/hooks/evicted"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/storage/durable"
 )
@@ -207,6 +208,9 @@ func (f *fixture) wantLoss(rest string) {
 	}
 	if err == nil || !strings.Contains(err.Error(), "redo log was damaged or missing") {
 		f.Errorf("got %v, want a report of the loss", err)
+	}
+	if _, exists := evicted.Read(filepath.Dir(f.path), time.Now())[evicted.RedoLog]; !exists {
+		f.Error("doctor finds no record of the loss")
 	}
 	f.wantRecovered(rest)
 	if !f.Interrupted() {
