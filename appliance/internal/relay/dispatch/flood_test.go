@@ -47,18 +47,18 @@ func (hosts) Locate(_ context.Context, t policy.Target, _ string) (services.Plac
 
 // Owners who work with senders name relays that hang. Mail for others must leave soon all the same.
 func TestRelaysThatHangDoNotStopMail(t *testing.T) {
-	w := newWorld(t)
-	w.open()
-	const attackers = 25
-	for i := range attackers {
-		owner := fmt.Sprint("did:web:attacker", i)
-		w.setPlan(owner, copyTo(fmt.Sprint("mute-a", i), fmt.Sprint("mute-b", i), fmt.Sprint("mute-c", i)), nil)
-		for range 3 {
-			w.deposit(owner, "x", mailbox.Labels{})
-		}
-	}
-	w.setPlan(ann, forwardTo("fast"), nil)
 	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.open()
+		const attackers = 25
+		for i := range attackers {
+			owner := fmt.Sprint("did:web:attacker", i)
+			w.setPlan(owner, copyTo(fmt.Sprint("mute-a", i), fmt.Sprint("mute-b", i), fmt.Sprint("mute-c", i)), nil)
+			for range 3 {
+				w.deposit(owner, "x", mailbox.Labels{})
+			}
+		}
+		w.setPlan(ann, forwardTo("fast"), nil)
 		n := new(network)
 		slots := deliver.NewSlots(slots, deliver.Memory{Budget: membudget.NewBudget(8 << 20), PerClient: 4 << 20})
 		o := w.service.Options
@@ -165,16 +165,16 @@ func (endless) Send(ctx context.Context, _ safehttp.Endpoint, _ deliver.Stored, 
 }
 
 func TestAnotherProtocolLeavesQueuesAndWorkersForMail(t *testing.T) {
-	w, guest := newWorld(t), newWorld(t)
-	w.open()
-	guest.open()
-	for i := range maxQueues {
-		owner := fmt.Sprint("did:web:guest", i)
-		guest.setPlan(owner, forwardTo(fmt.Sprint("slow", i)), nil)
-		guest.deposit(owner, "x", mailbox.Labels{})
-	}
-	w.setPlan(ann, forwardTo("fast"), nil)
 	synctest.Test(t, func(t *testing.T) {
+		w, guest := newWorld(t), newWorld(t)
+		w.open()
+		guest.open()
+		for i := range maxQueues {
+			owner := fmt.Sprint("did:web:guest", i)
+			guest.setPlan(owner, forwardTo(fmt.Sprint("slow", i)), nil)
+			guest.deposit(owner, "x", mailbox.Labels{})
+		}
+		w.setPlan(ann, forwardTo("fast"), nil)
 		n := new(network)
 		slots := deliver.NewSlots(slots, deliver.Memory{Budget: membudget.NewBudget(8 << 20), PerClient: 4 << 20})
 		o := w.service.Options
@@ -213,10 +213,10 @@ func (f *fullFriend) Send(_ context.Context, _ safehttp.Endpoint, m safehttp.Mes
 }
 
 func TestTheBackoffDoesNotGrowWhileARelayRefusesParts(t *testing.T) {
-	w := newWorld(t)
-	w.open()
-	w.setPlan(ann, copyTo("friend"), nil)
 	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.open()
+		w.setPlan(ann, copyTo("friend"), nil)
 		friend := new(fullFriend)
 		slots := deliver.NewSlots(slots, deliver.Memory{Budget: membudget.NewBudget(8 << 20), PerClient: 4 << 20})
 		o := w.service.Options
