@@ -79,7 +79,7 @@ func TestOpenPayloadLargestEnvelopeIsNotHeldInMemory(t *testing.T) {
 		ann.cache(r).want(t, e)
 	})
 	t.Logf("it took %.1f MiB", mebibytes(peak-before))
-	if peak-before > 20<<20 {
+	if peak-before > 23<<20 { // this includes 12 MiB of garbage, and twice the redo log while it is created
 		t.Errorf("an envelope of 25 MiB took %.0f MiB of memory", mebibytes(peak-before))
 	}
 	conn := beginEnvelope(t, r, largest+1, "")

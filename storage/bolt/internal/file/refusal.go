@@ -32,7 +32,7 @@ func (r *Refusal) Advice() string { return r.advice }
 // Unwrap returns the underlying error.
 func (r *Refusal) Unwrap() error { return r.cause }
 
-// Judge returns the verdict of package filefile on the store at path, whose use has ended with err, which may be nil.
+// Judge returns the verdict of package boltfile on the store at path. err has ended its use, and may be nil.
 func Judge(ctx context.Context, path string, use boltfile.Use, err error) error {
 	if errors.Is(err, diskspace.ErrAddressSpace) { // no space on the disk would help
 		return err
