@@ -29,13 +29,16 @@ func TestCrashAtEachStepOfACommit(t *testing.T) {
 		{"the sync of the pages", "fdatasync", 1, committedSize},
 		{"the sync of the meta page", "fdatasync", 2, committedSize},
 		{"growing", "fallocate", 1, committedSize},
-		{"mapping", "mmap", 1, committedSize},
+		{"mapping", "mmap", 1, 512 << 10},
 		{"the second block of a record", "pwrite64", 2, loggedSize},
 		{"the sync of a record", "fdatasync", 1, loggedSize},
 	} {
 		t.Run(step.name, func(t *testing.T) {
 			t.Parallel()
 			c := newDiskRelay(t, t.TempDir())
+			if step.call == "mmap" {
+				c.relay.restartWithASmallMap(t)
+			}
 			for range 20 {
 				c.mustDeposit(t, 800)
 			}
@@ -59,9 +62,7 @@ func TestCrashAtEachStepOfACommit(t *testing.T) {
 func TestFileCannotBeMapped(t *testing.T) {
 	t.Parallel()
 	c := newDiskRelay(t, t.TempDir())
-	c.relay.stop(t)
-	c.relay.Run = append([]string{"prlimit", "--as=1099511627776"}, c.relay.Run...) // with any limit, it maps only 64 MiB at first
-	c.relay.start(t)
+	c.relay.restartWithASmallMap(t)
 	repair := c.relay.inject(t, "mmap:error=ENOMEM")
 	err := c.depositUntilError(t, 512<<10)
 	repair()
@@ -72,6 +73,14 @@ func TestFileCannotBeMapped(t *testing.T) {
 	c.mustHaveNoPanic(t)
 	c.relay.stop(t)
 	checkFile(t, c.relay, c.ledger)
+}
+
+// restartWithASmallMap limits the address space. With any limit, the relay maps only 64 MiB at first.
+func (r *relay) restartWithASmallMap(t *testing.T) {
+	t.Helper()
+	r.stop(t)
+	r.Run = append([]string{"prlimit", "--as=1099511627776"}, r.Run...)
+	r.start(t)
 }
 
 // inject makes a system call on the database fail, or kills the relay there, as strace describes it. That ends with
