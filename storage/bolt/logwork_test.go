@@ -141,7 +141,8 @@ type workload struct {
 	options Options
 	clock   *clock.Fake
 	history []served
-	failed  []byte // the file at the moment at which a call to the disk has failed
+	//lint:ignore U1000 only the slow tests use it
+	failed []byte // the file at the moment at which a call to the disk has failed
 }
 
 // newWorkload returns a store with trees of several leaves, with expired mail, and with an empty log of so many blocks.
