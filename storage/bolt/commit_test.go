@@ -3,11 +3,13 @@ package bolt
 import (
 	"bytes"
 	"errors"
+	"flag"
 	"fmt"
 	"log/slog"
 	"math/bits"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/holdmail/holdmail/storage"
@@ -16,9 +18,16 @@ import (
 // pagesWritten returns how many pages the commit of fn writes, including its meta page.
 func (s *Store) pagesWritten(t *testing.T, fn func()) int64 {
 	s.awaitWriter(t)
-	before := wchar(t)
+	before := wchar(t) - testLogBytes()
 	fn()
-	return (wchar(t) - before) / pageBytes
+	return (wchar(t) - testLogBytes() - before) / pageBytes
+}
+
+// testLogBytes returns the size of the list of opened files that a test writes for the cache of go test, 4 KiB at a time.
+func testLogBytes() int64 {
+	var st syscall.Stat_t // os.Stat would add to the list
+	_ = syscall.Stat(flag.Lookup("test.testlogfile").Value.String(), &st)
+	return st.Size
 }
 
 // docs/dev/storage.md lists these pages.
