@@ -73,6 +73,9 @@ func SetMode(*os.File, fs.FileMode) error { return nil }
 // CopyOwner does nothing on Windows.
 func CopyOwner(string, fs.FileInfo) error { return nil }
 
+// GiveAway does nothing on Windows.
+func GiveAway(*os.File, fs.FileInfo) error { return nil }
+
 func setModeOrGive(*os.File, fs.FileMode) error { return nil }
 
 func setModeAtLeast(*os.File, fs.FileMode) error { return nil }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
+	"github.com/holdmail/holdmail/storage/durable"
 )
 
 var errLink = errors.New("root follows a user's link only to a folder in which that user can write: name the folder itself, or run the command as that user")
@@ -160,7 +161,7 @@ func (f *folder) give(file *os.File) {
 	if userOf(f.owner) == 0 {
 		return
 	}
-	refusal := giveAway(file, f.owner)
+	refusal := durable.GiveAway(file, f.owner)
 	if refusal == nil {
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/holdmail/holdmail/storage/bolt/boltfile"
 	"github.com/holdmail/holdmail/storage/durable"
@@ -52,6 +53,13 @@ func (r *redoLog) create() (err error) {
 	boltfile.WriteInPlace(file)
 	writer, content := redo.New([]byte(redoSecret), redoBytes)
 	r.file, r.writer = file, writer
+	journal, err := os.Stat(strings.TrimSuffix(r.path, redoSuffix))
+	if err != nil {
+		return err
+	}
+	if err := durable.GiveAway(file, journal); err != nil { // its owner must be able to read what a crash of root's pull leaves
+		return err
+	}
 	for block := range slices.Chunk(content, redo.BlockBytes) { // redo.Writer.Append says why
 		if _, err := file.Write(block); err != nil {
 			return err
