@@ -74,6 +74,7 @@ func (a *API) Routes() []api.Route {
 		"/api/v1/registries",
 		lookupPath,
 		"/api/v1/did/:did/genesis",
+		"/api/v1/controllers/:did/assets",
 		"/api/v1/block/:registry/:block", // a height, a hash or the word latest
 		"/api/v1/search",
 		"/api/v1/ipfs/json/:cid",
@@ -93,6 +94,7 @@ func (a *API) Routes() []api.Route {
 		"/api/v1/did/generate",
 		"/api/v1/dids",
 		"/api/v1/dids/export",
+		"/api/v1/dids/versions",
 		"/api/v1/query",
 		"/api/v1/ipfs/json",
 		"/api/v1/ipfs/text",

@@ -143,6 +143,8 @@ func TestTheCallsThatArePassedOn(t *testing.T) {
 		{"POST", "/api/v1/dids", ""},
 		{"POST", "/api/v1/dids/", "/api/v1/dids"},
 		{"POST", "/api/v1/dids/export", ""},
+		{"POST", "/api/v1/dids/versions", ""},
+		{"GET", "/api/v1/controllers/did:cid:bafy/assets?after=did:cid:a&limit=2", ""},
 		{"POST", "/api/v1/query", ""},
 		{"POST", "/api/v1/ipfs/json", ""},
 		{"POST", "/api/v1/ipfs/text", ""},
@@ -203,9 +205,9 @@ func TestOtherCallsAreNotPassedOn(t *testing.T) {
 }
 
 // allowed are the calls that a node may get, written without the code that it tests.
-var allowed = regexp.MustCompile(`^((GET|HEAD) /api/v1/(ready|version|status|registries|search|did/[^/]+(/genesis)?|block/[^/]+/[^/]+|ipfs/(json|text|data|stream)/[^/]+)` +
+var allowed = regexp.MustCompile(`^((GET|HEAD) /api/v1/(ready|version|status|registries|search|did/[^/]+(/genesis)?|controllers/[^/]+/assets|block/[^/]+/[^/]+|ipfs/(json|text|data|stream)/[^/]+)` +
 	`|(GET|HEAD) /1\.0/identifiers/[^/]+(/data|/registration)?` +
-	`|POST /api/v1/(did|did/generate|dids|dids/export|query|ipfs/(json|text|data|stream)))$`)
+	`|POST /api/v1/(did|did/generate|dids|dids/(export|versions)|query|ipfs/(json|text|data|stream)))$`)
 
 // FuzzTarget looks for a request line by which another call reaches the node, even if servers on
 // the way to it decode and clean the path once more.
