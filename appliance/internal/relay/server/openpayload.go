@@ -44,7 +44,8 @@ func (a *Appliance) newOpenPayload() *openPayload {
 	records := table.Table{Rows: a.stores.Rows}
 	p := &openPayload{
 		directory: &directory.Directory{
-			Table: records, MaxDIDs: c.MaxDIDs, Now: a.stores.Now, Deleted: a.forgetDID, DNS: directory.NewDNS(c.DNS, a.log),
+			Table: records, MaxDIDs: c.MaxDIDs, Now: a.stores.Now, Deleted: a.forgetDID, Released: a.forgetOperator,
+			DNS: directory.NewDNS(c.DNS, a.log),
 		},
 		parcels: parcel.New(parcel.Options{
 			Table: table.Table{Rows: a.stores.ParcelRows}, Window: c.Window, Now: a.stores.Now, Log: a.log,
@@ -155,15 +156,27 @@ func openPayloadBudgets(c config.Config) map[ratelimit.Class]ratelimit.Budget {
 
 // forgetDID removes the delivery policy and the messages of a DID that was deleted.
 func (a *Appliance) forgetDID(ctx context.Context, r *directory.Record) {
-	scope := storage.PolicyScope{Recipient: r.DID}
-	set, err := engine.Policies{PolicyStore: a.stores.Mailbox}.ReadPolicies(ctx, storage.PolicyRead{}, scope)
-	if err == nil && len(set[0].Document) > 0 {
-		err = a.stores.Mailbox.SetPolicy(context.WithoutCancel(ctx), scope, storage.PolicyRecord{Revision: set[0].Revision + 1}, storage.Source{})
-		a.dispatch.PolicyReplaced(scope)
-	}
+	err := a.clearPolicy(ctx, storage.PolicyScope{Recipient: r.DID})
 	if err := errors.Join(err, a.openPayload.parcels.Drop(context.WithoutCancel(ctx), r.Box)); err != nil {
 		a.log.Warn("the policy or the messages of a deleted DID could not be removed", "cause", err)
 	}
+}
+
+// forgetOperator ends the policy that the former operator of a persona has set for it.
+func (a *Appliance) forgetOperator(ctx context.Context, p directory.Persona) {
+	if err := a.clearPolicy(ctx, storage.PolicyScope{Recipient: p.Operator, Persona: p.Name}); err != nil {
+		a.log.Warn("the policy of a persona's former operator could not be removed", "cause", err)
+	}
+}
+
+// clearPolicy removes the policy and the constraints of a scope.
+func (a *Appliance) clearPolicy(ctx context.Context, scope storage.PolicyScope) error {
+	set, err := engine.Policies{PolicyStore: a.stores.Mailbox}.ReadPolicies(ctx, storage.PolicyRead{}, scope)
+	if err != nil || len(set[0].Document) == 0 {
+		return err
+	}
+	defer a.dispatch.PolicyReplaced(scope)
+	return a.stores.Mailbox.SetPolicy(context.WithoutCancel(ctx), scope, storage.PolicyRecord{Revision: set[0].Revision + 1}, storage.Source{})
 }
 
 // run removes what has expired until ctx ends. Then it ends the live sessions.

@@ -153,5 +153,25 @@ func TestThePublicPolicyOfARegisteredPersonaIsItsOperatorsOrNone(t *testing.T) {
 		again := first.policyWith(s, 2, rule("", reject(4)))
 		wantRefusal(t, controller.callPolicy(t, r, http.MethodPut, s, again), http.StatusUnauthorized)
 		wantCode(t, first.callPolicy(t, r, http.MethodPut, s, again), http.StatusForbidden, "not_persona_operator")
+
+		r.mustRelay(t, "accepted", first.envelope(2, extra{"to": first.DID + "@" + dnsPersona}))
+		mustRun(t, r.command("openpayload", "persona", "add", dnsPersona, first.DID))
+		r.mustRelay(t, "accepted", late.envelope(3, extra{"to": late.DID + "@" + dnsPersona}))
+	})
+}
+
+func TestTheResolvedViewKeepsTheRequestedTimeOfCaching(t *testing.T) {
+	forEachEngine(t, []string{withOpenPayload, publicURL}, func(t *testing.T, r *relay) {
+		ann := withCacheAt(t, r)
+		for revision, requested := range []int{2_000_000, 60} {
+			set := extra{"revision": revision + 1, "constraints": extra{"requested_cache_seconds": requested}}
+			wantType(t, ann.callPolicy(t, r, http.MethodPut, ofDID(wallet{DID: ann.DID}), set), http.StatusOK)
+			got := string(r.send(t, request{Method: http.MethodGet, Path: "/delivery-resolution/" + ann.DID}).Body)
+			for _, want := range []string{fmt.Sprintf(`"requested_cache_seconds":%d`, requested), fmt.Sprintf(`"effective_ttl_seconds":%d`, min(requested, 172800))} {
+				if !strings.Contains(got, want) {
+					t.Errorf("the view is %s, want %s", got, want)
+				}
+			}
+		}
 	})
 }

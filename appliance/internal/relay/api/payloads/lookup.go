@@ -1,9 +1,11 @@
 package payloads
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"net/http"
+	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
 	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload"
@@ -69,11 +71,13 @@ func (a *API) deliveryResolution(w http.ResponseWriter, r *http.Request) error {
 // describe returns a choice as senders see it, or nil if only the ceilings apply.
 func (a *API) describe(choice policy.Choice) object {
 	c, showRule := choice.Constraints, choice.Rule != nil && !a.PrivateRules
+	c.CacheSeconds = cmp.Or(c.CacheSeconds, a.Relay.Ceilings.CacheSeconds)
+	kept := a.Relay.Ceilings.Retention(time.Duration(c.CacheSeconds) * time.Second)
 	if !showRule && c == a.Relay.Ceilings {
 		return nil
 	}
 	view := object{"effective_constraints": object{
-		"requested_cache_seconds": c.CacheSeconds, "effective_ttl_seconds": c.CacheSeconds, "max_replicas": c.MaxReplicas,
+		"requested_cache_seconds": c.CacheSeconds, "effective_ttl_seconds": int64(kept.Seconds()), "max_replicas": c.MaxReplicas,
 		"max_http_envelope_bytes": c.MaxEnvelopeBytes, "max_unchunked_message_bytes": c.MaxMessageBytes, "max_chunk_bytes": c.MaxChunkBytes,
 		"max_message_bytes": uint32(math.MaxUint32), "max_chunks": math.MaxUint16, // the contract has no such limits, but the tool obeys them
 	}}

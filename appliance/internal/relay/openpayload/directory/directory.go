@@ -41,6 +41,8 @@ type Directory struct {
 	Serves func(did.ID) bool
 	// Deleted is called after a DID was deleted, to remove what others keep for it.
 	Deleted func(context.Context, *Record)
+	// Released, unless it is nil, is called with a persona as it was before its operator lost it.
+	Released func(context.Context, Persona)
 	// DNS proves DNS personas. If it is nil, only the operator of the relay can enter them.
 	DNS *DNS
 }

@@ -69,12 +69,14 @@ func (d *Directory) Remove(ctx context.Context, id string) error {
 func (d *Directory) removePersonas(ctx context.Context, operator string) error {
 	for p, err := range table.Records[Persona](ctx, d.Table, personaRows, "") {
 		if err == nil && p.Operator == operator {
+			release := d.watchOperator(ctx, p.Name)
 			err = d.Table.Free(ctx, func(tx *table.Tx) error {
 				if tx.Get(personaRows+p.Name, &p) && p.Operator == operator {
 					d.deletePersona(tx, p.Name)
 				}
 				return nil
 			})
+			release()
 		}
 		if err != nil {
 			return err
@@ -123,6 +125,7 @@ func (d *Directory) EnterPersona(ctx context.Context, name, operator string, day
 	if days < 1 || days > maxEnteredDays {
 		return openpayload.InvalidRequest.Errorf("the number of days must be from 1 to %d", maxEnteredDays)
 	}
+	defer d.watchOperator(ctx, name)()
 	return d.update(ctx, func(tx *table.Tx) error {
 		r, err := d.operator(tx, operator)
 		if err != nil {
@@ -152,6 +155,7 @@ func (r *Record) signers() []string {
 // RemovePersona removes a persona of either kind. Its name can then be registered again.
 func (d *Directory) RemovePersona(ctx context.Context, name string) error {
 	name, _ = policy.ParsePersona(name) // no persona has the name ""
+	defer d.watchOperator(ctx, name)()
 	return d.Table.Free(ctx, func(tx *table.Tx) error {
 		if !d.deletePersona(tx, name) {
 			return errNoPersona

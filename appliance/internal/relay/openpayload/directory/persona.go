@@ -95,6 +95,22 @@ func (d *Directory) activePersona(ctx context.Context, name string) (Persona, er
 	return p, err
 }
 
+// watchOperator returns a function for the end of a change, which calls Released if the operator of a persona has lost it.
+func (d *Directory) watchOperator(ctx context.Context, name string) func() {
+	before, _ := d.Persona(ctx, name) // the change reports a store that fails
+	return func() {
+		if before.Operator == "" || d.Released == nil {
+			return
+		}
+		ctx := context.WithoutCancel(ctx)
+		after, err := d.Persona(ctx, name)
+		isKnown := err == nil || errors.Is(err, errNoPersona)
+		if isKnown && after.Operator != before.Operator {
+			d.Released(ctx, before)
+		}
+	}
+}
+
 // putPersona stores p in place of any persona with its name.
 func (d *Directory) putPersona(tx *table.Tx, p Persona) {
 	d.deletePersona(tx, p.Name)
@@ -201,6 +217,7 @@ func (d *Directory) SetPersona(ctx context.Context, q PersonaRequest, from stora
 			return nil, err
 		}
 	}
+	defer d.watchOperator(ctx, q.Name)()
 	return signed, d.update(ctx, set)
 }
 

@@ -27,17 +27,20 @@ func (s *Service) Recipient(ctx context.Context, target, bound string) (director
 	return s.Directory.Recipient(ctx, bound)
 }
 
-// Resolve returns the recipient that a target names, and what its policies say about a message with a tag.
+// Resolve returns the recipient that a target names, and what its policies say about a message with a tag. The time of caching
+// is the requested one, without the ceiling of this relay.
 func (s *Service) Resolve(ctx context.Context, target, tag string) (to directory.Recipient, c policy.Choice, err error) {
-	return s.resolve(ctx, target, "", tag)
+	ceilings := s.Ceilings
+	ceilings.CacheSeconds = 0
+	return s.resolve(ctx, ceilings, target, "", tag)
 }
 
-func (s *Service) resolve(ctx context.Context, target, bound, tag string) (to directory.Recipient, c policy.Choice, err error) {
+func (s *Service) resolve(ctx context.Context, ceilings policy.Constraints, target, bound, tag string) (to directory.Recipient, c policy.Choice, err error) {
 	if to, err = s.Recipient(ctx, target, bound); err != nil {
 		return to, c, err
 	}
 	m := policy.Message{Recipient: to.DID, Tag: tag, Operator: to.Persona.Operator}
-	base := policy.Choose(&policy.Record{Constraints: to.Persona.Constraints}, nil, s.Ceilings, m)
+	base := policy.Choose(&policy.Record{Constraints: to.Persona.Constraints}, nil, ceilings, m)
 	c, err = s.Policies.Choose(ctx, to.Persona.Name, base.Constraints, m)
 	return to, c, err
 }

@@ -98,7 +98,7 @@ func copyFor(l mailbox.Labels) openpayload.Shelf {
 }
 
 func (s *Service) deliver(ctx context.Context, a parcel.Arrival, labels mailbox.Labels) (parcel.Receipt, error) {
-	to, choice, err := s.resolve(ctx, a.To, labels.Recipient, a.Tag)
+	to, choice, err := s.resolve(ctx, s.Ceilings, a.To, labels.Recipient, a.Tag)
 	if err != nil {
 		return parcel.Receipt{}, err
 	}
