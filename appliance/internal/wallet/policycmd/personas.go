@@ -101,12 +101,14 @@ func (a account) apply(ctx context.Context, u update) error {
 	return nil
 }
 
-// isInStep reports whether the policy of a persona has all that it should of the main policy. Both may be nil.
+// isInStep reports whether the policy of a persona includes all of the main policy. Both may be nil. One that forwards its
+// mail has only the refusals.
 func isInStep(persona, main *policy.Policy) bool {
 	own, follows := ownWishes(persona)
 	in := inheritanceOf(main)
 	rules, err := in.rulesFor(own)
-	return follows && err == nil && in.isWholeFor(own) && reflect.DeepEqual(rules, persona.Rules)
+	isLeftOut := own.Forward != nil && (accepts(in.delivery) || in.lacksDelivery)
+	return follows && err == nil && in.isWholeFor(own) && !isLeftOut && reflect.DeepEqual(rules, persona.Rules)
 }
 
 // tellOfReplaced says where the rules of a persona replace those of the main policy, without including them. p is the
