@@ -43,7 +43,7 @@ type Delivery struct {
 	Repeat  bool
 	Path    string // the decoded and clean path below the hook; "" if the sender called the hook's own URL
 	Request webhook.Request
-	// Verified means that the sender whom the hook names has signed the request. Signature then signs it afresh.
+	// Verified means that the sender whom the hook names has signed the request. Signature and Query then sign it afresh.
 	Verified bool
 	// Superseded counts the older events that this one has taken the place of, if the hook's Order is "latest".
 	Superseded int

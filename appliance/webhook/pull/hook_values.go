@@ -41,7 +41,7 @@ func (h Hook) deadlineFor(r webhook.Request) time.Duration {
 	for _, header := range r.Headers {
 		headers.Add(header[0], header[1])
 	}
-	return cmp.Or(h.deadline(), signature.DeadlineOf(headers), MaxDeadline)
+	return cmp.Or(h.deadline(), signature.DeadlineOf(headers, r.Query()), MaxDeadline)
 }
 
 func parseSender(text string) (string, error) {

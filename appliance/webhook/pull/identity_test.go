@@ -142,6 +142,13 @@ func eventOf(sender, id string, at time.Time) webhook.Request {
 	case "shopify":
 		return post(body, [2]string{"X-Shopify-Webhook-Id", id},
 			[2]string{"X-Shopify-Hmac-Sha256", base64.StdEncoding.EncodeToString(mac(sha256.New, senderSecret, body))})
+	case "line": // it changes the body of a resend
+		body = `{"events":[{"webhookEventId":"` + id + `","timestamp":` + now + `000}]}`
+		return post(body, [2]string{"X-Line-Signature", base64.StdEncoding.EncodeToString(mac(sha256.New, senderSecret, body))})
+	case "wechat":
+		r := post("<xml><MsgId>" + id + "</MsgId></xml>")
+		r.URL += fmt.Sprintf("&signature=%x&timestamp=%s&nonce=9", sha1.Sum([]byte(now+"9"+senderSecret)), now)
+		return r
 	case "twilio":
 		return post("CallSid=CA1&Digits=1", formType(), [2]string{"I-Twilio-Idempotency-Token", id},
 			[2]string{"X-Twilio-Signature", base64.StdEncoding.EncodeToString(mac(sha1.New, senderSecret, post("").URL+"CallSidCA1Digits1"))})
@@ -198,6 +205,8 @@ func TestSequencesOfEachSender(t *testing.T) {
 		{"bitbucket", "d1 d4*", usual + ", d5 aside", 401},
 		{"bitbucket center", "d1 d4*", usual + ", d5 aside", 401},
 		{"shopify", "d1 d4*", usual + ", d5 aside", 401},
+		{"line", "d1 d3 d4", "d1 accepted, d2 repeat, d3 accepted, d4 accepted, d5 aside", 401},
+		{"wechat", "d1 d4", usual + ", d5 aside", 401},
 	}
 	untested := senderNames()
 	for _, tt := range tests {
@@ -229,15 +238,16 @@ func TestSequencesOfEachSender(t *testing.T) {
 	}
 }
 
-// senderNames returns the values of Hook.Verify, except hmac: and token, which have no ids of their own.
+// senderNames returns the values of Hook.Verify, except hmac: and token, which have no ids of their own, and the senders
+// with public keys, which the end-to-end tests imitate.
 func senderNames() []string {
 	all := signature.Names()
-	return strings.Fields(regexp.MustCompile(`\(.*?\)|,|hmac:HEADER or token`).ReplaceAllString(all, " "))
+	return strings.Fields(regexp.MustCompile(`\(.*?\)|,|teams|googlechat|hmac:HEADER or token`).ReplaceAllString(all, " "))
 }
 
 // d1 is an event, d2 a copy of that request, and d3 an equal second event. d4 is a copy after the hook has got verify=.
 func TestTheIDOfEachSenderProvesARepeatWithoutASecret(t *testing.T) {
-	for _, name := range slices.DeleteFunc(senderNames(), func(name string) bool { return name == "paddle" }) {
+	for _, name := range slices.DeleteFunc(senderNames(), func(name string) bool { return name == "paddle" || name == "wechat" }) {
 		t.Run(name, func(t *testing.T) {
 			h := newHomeFor(t, "")
 			sender, _ := signature.Of(name)
@@ -255,6 +265,15 @@ func TestTheIDOfEachSenderProvesARepeatWithoutASecret(t *testing.T) {
 			h.expectHanded("d1 d3")
 		})
 	}
+}
+
+func TestAnEventOfLINEIsKnownAfterItsHookHasChangedFromHMAC(t *testing.T) {
+	h := newHomeFor(t, "hmac:X-Line-Signature")
+	event := eventOf("line", "e1", h.now)
+	h.receive("d1", event)
+	h.hooks[0].Verify = "line"
+	h.receive("d2", event)
+	h.expectHanded("d1")
 }
 
 func TestWithoutVerifyEachRequestOfPaddleRuns(t *testing.T) {

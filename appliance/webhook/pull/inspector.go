@@ -4,6 +4,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/fetch"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/identity"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/keyring"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/plan"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 	"github.com/holdmail/holdmail/appliance/webhook/seal"
@@ -13,8 +14,9 @@ import (
 type inspector struct {
 	key     seal.Key
 	journal *journal.Journal
-	base    string    // URL of the relay
-	hooks   *hookList // only the goroutine of Run may read it
+	base    string        // URL of the relay
+	hooks   *hookList     // only the goroutine of Run may read it
+	keys    *keyring.Ring // the same holds for it
 	targets func(to string) (Handler, error)
 }
 
@@ -49,7 +51,7 @@ func (in *inspector) Verify(e journal.Entry) (identity.Identity, error) {
 		return identity.Identity{}, err
 	}
 	hook := in.hooks.of(e)
-	id, err := hook.verify(in.base, r, path, receiptOf(e))
+	id, err := in.verify(hook, r, path, receiptOf(e))
 	if err != nil {
 		return identity.Identity{}, err
 	}

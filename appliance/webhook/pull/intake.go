@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/fetch"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/identity"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/keyring"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/plan"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
@@ -73,7 +74,8 @@ func (in *intake) checkSpace() error {
 }
 
 func (in *intake) Expects(hookHash string, size int64, received time.Time) bool {
-	return in.plan.Pending(hookHash) == 0 && in.fits(hookHash, size) == nil && in.fitsAhead(received) == nil
+	hasKeys := !in.keys.IsWanted(in.hooks.served[hookHash].keySets())
+	return hasKeys && in.plan.Pending(hookHash) == 0 && in.fits(hookHash, size) == nil && in.fitsAhead(received) == nil
 }
 
 // fits returns an error if a delivery of a hook does not fit.
@@ -140,6 +142,8 @@ func (in *intake) admit(s *fetch.Delivery, dated time.Time, hook Hook) fetch.Arr
 	case errors.Is(err, plan.ErrProbe): // the journal does not keep it, so no replay can hand it over
 		in.log.Debug("probe of the sender answered", "id", s.ID, "hook", hook.Name)
 		return fetch.Arrival{Fate: fetch.Done}
+	case errors.Is(err, keyring.ErrWaits):
+		return fetch.Arrival{Fate: fetch.Left, Full: err, InOrder: hook.Order != ""}
 	case err != nil: // the journal keeps it, because the secret may be mistyped or rotated
 		in.log.Warn("delivery set aside: "+err.Error(), "id", s.ID, "hook", hook.Name)
 		a.Entry.Unverified = true
@@ -180,7 +184,7 @@ func (in *intake) describe(s *fetch.Delivery, dated time.Time, hook Hook) plan.A
 func (in *intake) identify(a *plan.Arrival, hook Hook, path string, dated time.Time) error {
 	id := identity.Of(hook.forIdentity(), a.Path, a.Request)
 	if hook.Verify != "" {
-		signed, err := hook.verify(in.base, a.Request, path, dated)
+		signed, err := in.verify(hook, a.Request, path, dated)
 		if err != nil {
 			return err
 		}

@@ -2,6 +2,7 @@ package pull
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"time"
 
@@ -44,8 +45,13 @@ func (r *Relay) Losses(ctx context.Context, hooks []Hook) (RelayStatus, Losses, 
 		Expired    []counted       `json:"expired"`
 		Expiring   status.Expiring `json:"expiring"`
 		MaxBatch   int64           `json:"maxBatch"`
+		MaxItems   int64           `json:"maxItems"` // only Conch's format has it
 	}
-	if err := r.call(ctx, call{method: http.MethodGet, path: "/relay/v1/status", read: decode(&answer)}); err != nil {
+	err := r.call(ctx, call{method: http.MethodGet, path: "/relay/v1/status", read: decode(&answer)})
+	if isConch := errors.Is(err, ErrToken) && r.isConch(ctx); isConch || answer.MaxItems > 0 {
+		return RelayStatus{}, Losses{}, errConch
+	}
+	if err != nil {
 		return answer.RelayStatus, Losses{}, err
 	}
 	r.maxBatch.Store(answer.MaxBatch)

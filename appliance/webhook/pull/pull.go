@@ -23,10 +23,13 @@ import (
 	"hash/crc32"
 	"log/slog"
 	"math/rand/v2"
+	"net/http"
 	"runtime"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/fetch"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/keyring"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/loop"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/plan"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/retry"
@@ -80,15 +83,20 @@ type Pull struct {
 	// Previous is the last status of an earlier run, if known. Losses that it records are not logged again. Its Updated time
 	// also bounds the first expiry of the journal, in case the clock has jumped ahead.
 	Previous Status
+	// SenderKeys is the path of a file for the public keys of senders such as Teams. Without it, a key that its sender has
+	// withdrawn is unknown after a restart. The keys are fetched through the proxy of the relay that New has got.
+	SenderKeys string
 	// Now is the clock. New sets time.Now.
 	Now func() time.Time
 
-	base   string // URL of the relay
+	base   string        // URL of the relay
+	rule   outgoing.Rule // of the calls to the relay
 	pauses pauses
 	loop   *loop.Loop
 
 	// Run connects these parts. Only its goroutine uses them.
 	hooks    hookList
+	keys     *keyring.Ring
 	plan     *plan.Plan
 	fetcher  *fetch.Fetcher
 	runner   runner
@@ -113,12 +121,12 @@ type pauses struct {
 
 // New returns a Pull that is complete except for Hooks. to gets the deliveries of all hooks.
 func New(relay *Relay, key seal.Key, to Handler, j *journal.Journal, log *slog.Logger) *Pull {
-	base := ""
+	base, rule := "", outgoing.Rule{}
 	if relay != nil {
-		base = relay.base
+		base, rule = relay.base, relay.connections.rule
 	}
 	return &Pull{
-		Relay: relay, base: base, Key: key, Journal: j, Log: log, loop: loop.New(),
+		Relay: relay, base: base, rule: rule, Key: key, Journal: j, Log: log, loop: loop.New(),
 		Targets: func(string) (Handler, error) { return to, nil },
 		TryFor:  time.Hour, StopTimeout: 10 * time.Second, Now: time.Now, Retries: isRetryable,
 		pauses: pauses{
@@ -157,7 +165,11 @@ func (p *Pull) Run(ctx context.Context) error {
 		if p.isDone(ctx) {
 			return p.finish(ctx)
 		}
-		p.loop.Wait(ctx, p.longestWait(wake))
+		longest := p.longestWait(wake)
+		if ctx.Err() == nil {
+			longest = min(longest, p.keys.Refresh(ctx))
+		}
+		p.loop.Wait(ctx, longest)
 		if p.Once && p.Relay != nil && p.plan.Running() > 0 {
 			p.reporter.renew()
 		}
@@ -166,7 +178,12 @@ func (p *Pull) Run(ctx context.Context) error {
 
 // connect builds the parts from the exported fields.
 func (p *Pull) connect() (err error) {
-	requests := &inspector{key: p.Key, journal: p.Journal, base: p.base, hooks: &p.hooks, targets: p.Targets}
+	p.keys = &keyring.Ring{
+		Path: p.SenderKeys, Client: &http.Client{Transport: newTransport(p.rule), CheckRedirect: noRedirects},
+		Loop: p.loop, Now: p.Now, Log: p.Log, Arrived: func() { p.fetcher.EndLeases() },
+	}
+	p.keys.Load()
+	requests := &inspector{key: p.Key, journal: p.Journal, base: p.base, hooks: &p.hooks, keys: p.keys, targets: p.Targets}
 	config := plan.Config{
 		Once: p.Once, Serial: p.Serial, Only: p.Only, TryFor: p.TryFor, TryURLsFor: p.TryURLsFor, Retry: p.pauses.retry,
 		Probe: p.pauses.probe, SenderWait: MaxDeadline, Random: rand.Int64N, History: p.Journal, Inspector: requests,
@@ -217,7 +234,8 @@ func (p *Pull) work(ctx context.Context) (wake time.Duration) {
 func (p *Pull) launch(ctx context.Context) (wake time.Duration) {
 	works := ctx.Err() == nil && p.saver.hasSpace()
 	wake = p.step(ctx, works)
-	if works && p.fetcher.Poll(ctx) { // the hooks may have changed, or the poll has failed at once
+	needsKeys := p.Once && p.keys.IsStarting()      // there is no later poll for what would wait for them
+	if works && !needsKeys && p.fetcher.Poll(ctx) { // the hooks may have changed, or the poll has failed at once
 		wake = p.step(ctx, ctx.Err() == nil)
 	}
 	return wake
@@ -328,6 +346,7 @@ func (p *Pull) fetched(r fetch.Report) {
 	if r.BacklogEnded {
 		p.plan.BacklogEnded()
 	}
+	r.Problem = cmp.Or(r.Problem, p.keys.Problem())
 	p.reporter.fetched(r)
 }
 
@@ -341,6 +360,11 @@ func (p *Pull) readHooks() error {
 		losses, err := p.Relay.connect(ctx, p.Key, hooks)
 		return func() { p.reporter.logLosses(losses) }, err
 	})
+	var keySets []string
+	for _, h := range hooks {
+		keySets = append(keySets, h.keySets()...)
+	}
+	p.keys.Use(keySets)
 	p.plan.SetRules(p.time(), p.hooks.rules())
 	return nil
 }

@@ -35,6 +35,8 @@ var (
 	ErrToken = errors.New("the relay refuses this computer's token: it has the setup code of another key")
 	// ErrNoWebhooks means that the server does not know the calls for webhooks.
 	ErrNoWebhooks = errors.New("the relay does not accept webhooks: it has no setup code, or the URL does not point to a relay")
+	// errConch means that the relay has another protocol, and takes no setup code of holdmail.
+	errConch = errors.New("this is Conch's own relay, which pull cannot use: run a holdmail relay, which can serve Conch too, and give its URL to holdmail pair --relay")
 )
 
 // Relay makes a home computer's calls to its relay.
@@ -73,8 +75,6 @@ func NewRelayWith(address, token string, rule outgoing.Rule) (*Relay, error) {
 			return nil, errors.New("want a host and a port for the SOCKS proxy, such as 127.0.0.1:9050")
 		}
 	}
-	// A redirect would send the token to another server.
-	noRedirects := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	rule.Always = rule.Always || isOnion
 	c := &connections{rule: rule, maxAge: maxConnectionAge}
 	var transport http.RoundTripper = c
@@ -86,6 +86,9 @@ func NewRelayWith(address, token string, rule outgoing.Rule) (*Relay, error) {
 		http: &http.Client{Transport: transport, CheckRedirect: noRedirects}, connections: c,
 	}, nil
 }
+
+// noRedirects keeps a token from going to another server, and keys from coming from one.
+func noRedirects(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
 func isLoopback(host string) bool {
 	ip := net.ParseIP(host)
@@ -117,6 +120,36 @@ func (s RelayStatus) CheckKey(k seal.Key) error {
 		return fmt.Errorf("%w: it seals for key %.16q, and this is %s; give it the code of holdmail pair --show", ErrOtherKey, s.KeyID, own)
 	}
 	return nil
+}
+
+// isConch reports whether the server calls itself Conch's relay.
+func (r *Relay) isConch(ctx context.Context) (is bool) {
+	_ = r.call(ctx, call{method: http.MethodGet, path: "/", read: func(body io.Reader) error {
+		start, err := io.ReadAll(io.LimitReader(body, 64))
+		is = strings.TrimSpace(string(start)) == "Conch relay"
+		return err
+	}})
+	return is
+}
+
+// Leave ends all hooks of this key at the relay, and has it delete the deliveries that wait for the key.
+func (r *Relay) Leave(ctx context.Context, k seal.Key) error {
+	if _, err := r.connect(ctx, k, nil); err != nil {
+		return err
+	}
+	for {
+		b, err := r.next(ctx, 0, fetch.UsualBatch, "", time.Now())
+		if err != nil || len(b.Deliveries) == 0 {
+			return err
+		}
+		var ids []string
+		for _, d := range b.Deliveries {
+			ids = append(ids, d.ID)
+		}
+		if err := r.acknowledge(ctx, ids, nil); err != nil {
+			return err
+		}
+	}
 }
 
 // next leases up to max deliveries, and waits for the first. registered is the digest of the hooks that the relay

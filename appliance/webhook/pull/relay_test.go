@@ -626,3 +626,25 @@ func TestTheTimeInWhichTorConnectsIsNotIdle(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestConchsOwnRelayIsNamed(t *testing.T) {
+	for name, status := range map[string]int{"Conch relay": http.StatusUnauthorized, "another page": http.StatusUnauthorized, "": http.StatusOK} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/" {
+				fmt.Fprint(w, name)
+				return
+			}
+			w.WriteHeader(status)
+			fmt.Fprint(w, `{"protocol":1,"keyId":"a","maxItems":2000}`)
+		}))
+		defer server.Close()
+		relay, err := pull.NewRelay(server.URL, "secret-token", "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = relay.Status(t.Context())
+		if isOther := name == "another page"; errors.Is(err, pull.ErrToken) != isOther || strings.Contains(fmt.Sprint(err), "Conch's own relay") == isOther {
+			t.Errorf("%q with %d: %v", name, status, err)
+		}
+	}
+}

@@ -47,6 +47,9 @@ func (u runner) try(ctx context.Context, try plan.Try, hook Hook, saveStart func
 		return plan.Result{Outcome: plan.Unusable, Err: fmt.Errorf("the request cannot be handed over: %w", err)}
 	}
 	s, isScript := handler.(script)
+	if answer := d.handshake(); isScript && answer != nil {
+		return plan.Result{Outcome: plan.Accepted, Status: answer.Status, ForSender: answer}
+	}
 	if isScript && s.CheckStart(hook) == nil && saveStart() != nil {
 		return plan.Result{Outcome: plan.Stopped}
 	}

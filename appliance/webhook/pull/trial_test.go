@@ -59,7 +59,7 @@ func TestTrialsOfEachSenderPassAndAreNoRepeats(t *testing.T) {
 	all, withTypes := signature.Names(), signature.NamesWithTypes()
 	senders := slices.DeleteFunc(strings.Fields(strings.ReplaceAll(all, ",", "")), func(word string) bool {
 		var h pull.Hook
-		return h.Set("verify", word) != nil
+		return h.Set("verify", word) != nil || word == "teams" || word == "googlechat" // pull would call for their keys
 	})
 	if len(senders) < 9 {
 		t.Fatalf("the senders are %q", senders)

@@ -2,6 +2,7 @@ package pull
 
 import (
 	"errors"
+	"net/http"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
@@ -23,9 +24,34 @@ func (d Delivery) Signature(url string) [][2]string {
 	return sender.Sign(d.Request, d.Hook.Secrets, url, time.Now())
 }
 
+// Query returns the raw query of the request. If the delivery is Verified and its signature is in the query, as WeChat's is,
+// that signature is fresh.
+func (d Delivery) Query() string {
+	sender, err := signature.Of(d.Hook.Verify)
+	if err != nil || !d.Verified {
+		return d.Request.Query()
+	}
+	return sender.SignQuery(d.Request, d.Hook.Secrets, time.Now())
+}
+
+// handshake returns the answer to a sender's check of the URL if no script is needed for it, or nil.
+func (d Delivery) handshake() *webhook.Response {
+	sender, _ := signature.Of(d.Hook.Verify) // the zero Sender has no handshake
+	if echo := sender.Handshake(d.Request); echo != "" && d.Verified {
+		return &webhook.Response{Status: http.StatusOK, Headers: [][2]string{{"Content-Type", "text/plain; charset=utf-8"}}, Body: []byte(echo)}
+	}
+	return nil
+}
+
+// keySets returns the URLs of the public keys that the hook's sender signs with.
+func (h Hook) keySets() []string {
+	sender, _ := signature.Of(h.Verify) // the zero Sender has none
+	return sender.KeySets(h.Secrets)
+}
+
 // verify checks the signature of a request as of the time at which a relay received it. It returns plan.ErrProbe for a
-// probe of the sender.
-func (h Hook) verify(relay string, r webhook.Request, path string, received time.Time) (identity.Identity, error) {
+// probe of the sender, and keyring.ErrWaits if it cannot decide yet.
+func (in *inspector) verify(h Hook, r webhook.Request, path string, received time.Time) (identity.Identity, error) {
 	sender, err := signature.Of(h.Verify)
 	if err != nil {
 		return identity.Identity{}, err
@@ -36,7 +62,13 @@ func (h Hook) verify(relay string, r webhook.Request, path string, received time
 	if len(h.Secrets) == 0 {
 		return identity.Identity{}, errNoSecret
 	}
-	a := signature.Arrival{Request: r, Received: received, Below: identity.WithQuery(path, r), URLs: []string{h.URL(relay)}}
+	if sender.UsesPublicKeys() || sender.HasTimeInBody { // hook test cannot make such a signature, or renew its time
+		if trial := trialOf(in.key, h, r); trial != "" {
+			return identity.OfSigned(h.forIdentity(), path, r, signature.Proof{}, trial), nil
+		}
+	}
+	a := signature.Arrival{Request: r, Received: received, Below: identity.WithQuery(path, r), URLs: []string{h.URL(in.base)}}
+	a.Key = func(set, id string) (signature.PublicKey, error) { return in.keys.Key(set, id, received) }
 	if h.Relay != "" {
 		a.URLs = append(a.URLs, h.URL(h.Relay))
 	}

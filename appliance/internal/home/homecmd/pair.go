@@ -6,6 +6,7 @@ package homecmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -18,6 +19,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/home"
+	"github.com/holdmail/holdmail/appliance/internal/home/pullcmd"
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/home/settings"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/keyfile"
@@ -34,11 +36,15 @@ type Pair struct {
 	File        string `placeholder:"FILE" env:"HOLDMAIL_PULL_KEY" help:"Key file; the default is ${folder}relay.json."`
 	Show        bool   `help:"Print the setup code again, and keep the key."`
 	Adopt       bool   `help:"Use a key that was restored or copied from another computer. A key works only on one computer at a time."`
+	Forget      bool   `help:"End the pairing: the URLs of the hooks stop working, and the key, the hooks, their secrets and the log are deleted. It asks first."`
 	PostQuantum bool   `help:"Create a key that also protects recorded deliveries against future quantum computers (ML-KEM-768 with X25519). The setup code is 1.7 KB long, and each delivery needs another kilobyte."`
 	home.ComputerFlag
 }
 
 func (p Pair) Validate() error {
+	if p.Forget && (p.Show || p.Adopt || p.PostQuantum) {
+		return errors.New("--forget deletes the key; leave --show, --adopt and --post-quantum out")
+	}
 	if p.Show && p.PostQuantum {
 		return errors.New("--show prints the code of an existing key; leave --post-quantum out")
 	}
@@ -56,7 +62,13 @@ func (p Pair) Validate() error {
 
 // Run prints the setup code once the key is on the disk. The instructions go to standard error,
 // so that a script reads only the code.
-func (p Pair) Run() error {
+func (p Pair) Run(ctx context.Context) error {
+	if p.Forget {
+		return pullcmd.Forget(ctx, home.Flags{
+			Settings: p.Settings, Relay: cmp.Or(p.Relay, p.Setting(settings.RelayVariable)), Key: p.File,
+			Hooks: p.Setting("HOLDMAIL_PULL_HOOKS"), State: p.Setting("HOLDMAIL_PULL_STATE"), Socks: p.Setting(settings.SocksVariable),
+		})
+	}
 	defer cli.WatchRootsFile(p.File, "relay.json")()
 	path, err := p.KeyFile(p.File)
 	if err != nil {

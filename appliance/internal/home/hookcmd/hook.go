@@ -187,7 +187,7 @@ func (l hookList) Run(ctx context.Context) error {
 	relay := home.ForSenders(ctx, l.Settings, l.Relay)
 	for _, h := range hooks {
 		if l.Typed(settings.RelayVariable) && h.Relay != "" && h.URL(h.Relay) != h.URL(relay) {
-			cli.Warn("%s keeps its URL, because Twilio signs it; to change it, run: %s hook secret %[1]s --relay %[3]s",
+			cli.Warn("%s keeps its URL, because its sender signs it; to change it, run: %s hook secret %[1]s --relay %[3]s",
 				h.Name, cli.ProgramName(), terminal.ShellWord(relay))
 		}
 		if _, err := fmt.Println(h.Name, h.URL(cmp.Or(h.Relay, relay))); err != nil {

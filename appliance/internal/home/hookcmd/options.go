@@ -27,7 +27,7 @@ type optionFlags struct {
 	To       []string `placeholder:"PROGRAM" sep:"none" help:"Program that gets the requests: a script such as ./deploy, or a web server such as 3000 (a port), localhost:3000/gh or a URL. Repeat the flag for several. The default is the program that holdmail pull has in --to or --exec."`
 	Dir      string   `placeholder:"FOLDER" help:"Working folder of the script. While it is missing, events wait."`
 	Env      []string `placeholder:"NAME=VALUE" sep:"none" help:"Variable for the script, such as 'TAG={ref}'. In the value, {ref} is a field of the event's JSON, {?name} is a parameter of its query, and {{ is a brace. Repeat the flag for several."`
-	Verify   string   `placeholder:"SENDER" help:"Accept only requests that this sender has signed with the secret that you enter. The senders are ${senders}. With hmac:HEADER, that header must have an HMAC of the body. With token, the secret itself must be in the header Authorization, and with token:HEADER in that header."`
+	Verify   string   `placeholder:"SENDER" help:"Accept only requests that this sender has signed with the secret that you enter. The senders are ${senders}. With hmac:HEADER, that header must have an HMAC of the body. With token, the secret itself must be in the header Authorization, and with token:HEADER in that header. For teams, enter the bot's App ID, and for googlechat the project number, or nothing."`
 	On       []string `placeholder:"TYPE" sep:"none" help:"Pass on only events of these types, such as push,release, or invoice.* for all that begin alike. It needs --verify with one of these senders, which put the type into the field or header in brackets: ${sendersWithTypes}."`
 	If       []string `placeholder:"FIELD=VALUE" sep:"none" help:"Pass on only events that have this value in this field of their JSON, such as ref=refs/heads/main. Commas allow several values, as in issue.state=open,closed. Repeat the flag for several conditions, which must all hold."`
 	Match    []string `placeholder:"FIELD=PATTERN" sep:"none" help:"Like --if, but * stands for any text, as in 'ref=refs/tags/v*'. In the field, it stands for any element or member, as in 'commits.*.author.name=Ann'."`
@@ -141,7 +141,13 @@ func withRelay(h pull.Hook, relay string) (pull.Hook, error) {
 	return h, nil
 }
 
-func signsURL(h pull.Hook) bool { return h.Verify == "twilio" }
+func signsURL(h pull.Hook) bool { return senderOf(h).SignsURL }
+
+// senderOf returns the zero Sender for a hook that names none.
+func senderOf(h pull.Hook) signature.Sender {
+	sender, _ := signature.Of(h.Verify)
+	return sender
+}
 
 // optionsText returns the options of a hook as they are in its line, without passwords.
 func optionsText(h pull.Hook) string {

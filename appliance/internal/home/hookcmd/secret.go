@@ -29,7 +29,7 @@ type secretFlag struct {
 
 type hookSecret struct {
 	Name    string `arg:"" help:"Name of the hook."`
-	Relay   string `placeholder:"URL" relay:"" help:"For Twilio: the relay URL that Twilio calls, if pull uses a different URL."`
+	Relay   string `placeholder:"URL" relay:"" help:"For Twilio and Google Chat: the relay URL that the sender calls, if pull uses a different URL."`
 	Verify  string `placeholder:"SENDER" help:"Sender that signs the requests, if the hook has no --verify yet: ${senders}."`
 	KeepOld bool   `help:"Continue to accept the last three secrets too, for requests that were signed before the change."`
 	secretFlag
@@ -181,6 +181,9 @@ func warnOfSecrets(source string, h pull.Hook, entered []string) {
 
 func (f secretFlag) open(ctx context.Context, h pull.Hook) (io.ReadCloser, error) {
 	switch {
+	case f.asks() && senderOf(h).Asks != "":
+		line, err := cli.Ask(ctx, senderOf(h).Asks+": ")
+		return io.NopCloser(strings.NewReader(line)), err
 	case f.asks():
 		fmt.Fprintln(os.Stderr, "The sender and this hook need the same secret. Copy it from the sender's webhook settings, or make one up if they ask for one.")
 		what := "Signing secret of " + h.Verify

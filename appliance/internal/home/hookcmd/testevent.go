@@ -75,6 +75,9 @@ func (c hookTest) Run(ctx context.Context) error {
 	if err := t.find(ctx, answer); err != nil {
 		return err
 	}
+	if senderOf(hook).UsesPublicKeys() {
+		cli.Tell("this test has no token, because only the sender can sign one; pull lets it pass, but a program that checks the token refuses it")
+	}
 	if body == nil && len(hook.If) > 0 {
 		cli.Tell("this test invents %s for --if; a real event may have other fields", terminal.Line(strings.Join(hook.If, " ")))
 	}

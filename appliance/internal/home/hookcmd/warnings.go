@@ -9,7 +9,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/home/service"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/runnable"
-	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/program"
 )
@@ -57,7 +56,7 @@ var pushType = lazy.Regexp(`(?i)^(push|repo:(push|refs_changed))\b`)
 
 // doubtsOfFilter returns a text for each part of a filter that is valid, but seldom what the owner means.
 func doubtsOfFilter(h pull.Hook) (doubts []string) {
-	sender, _ := signature.Of(h.Verify) // a hook that names no sender gets the zero value
+	sender := senderOf(h)
 	if h.Order == "latest" && len(h.On)+len(h.If)+len(h.Match) == 0 && sender.HasBranches {
 		doubts = append(doubts, "with --order latest and no filter, an event of any type or branch takes the place of those that wait; choose the events that count with --on and --if")
 	}

@@ -77,10 +77,13 @@ func ParseSecrets(r io.Reader, h pull.Hook) (secrets []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	isUnlisted := strings.HasPrefix(h.Verify, "token") || strings.HasPrefix(h.Verify, "hmac:")
+	sender, err := signature.Of(h.Verify)
+	if err != nil {
+		return nil, err
+	}
 	for i, line := range strings.Split(text, "\n") {
 		secret, _ := durable.CutComment(line)
-		isAnyText := isUnlisted && !commentLine().MatchString(line)
+		isAnyText := sender.IsUnlisted() && !commentLine().MatchString(line)
 		if h.Verify == "github" || isAnyText { // the owner chooses the secret, which may have a # anywhere
 			secret = strings.TrimSpace(line)
 		}
@@ -92,17 +95,23 @@ func ParseSecrets(r io.Reader, h pull.Hook) (secrets []string, err error) {
 		case len(secrets) == maxSecrets:
 			err = fmt.Errorf("want at most %d secrets", maxSecrets)
 		default:
-			err = checkSecret(h, secret)
+			err = sender.CheckSecret(secret)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", i+1, err)
 		}
 		secrets = append(secrets, secret)
 	}
-	if len(secrets) == 0 {
-		return nil, errors.New("there is no secret: type it when you are asked, send it to standard input, or name a file with --secret-file")
+	const how = "type it when you are asked, send it to standard input, or name a file with --secret-file"
+	switch {
+	case len(secrets) > 0:
+		return secrets, nil
+	case sender.DefaultSecret != "":
+		return []string{sender.DefaultSecret}, nil
+	case sender.Asks != "":
+		return nil, fmt.Errorf("want the %s: %s", sender.Asks, how)
 	}
-	return secrets, nil
+	return nil, errors.New("there is no secret: " + how)
 }
 
 // RemoveSecrets removes the file with the secrets of a hook, if there is one and none of the other hooks uses it.
@@ -118,13 +127,4 @@ func RemoveSecrets(hooksPath string, h pull.Hook, others []pull.Hook) error {
 		}
 	}
 	return durable.Remove(path)
-}
-
-// checkSecret returns an error if the sender that a hook names never has such a secret. The error does not contain it.
-func checkSecret(h pull.Hook, secret string) error {
-	sender, err := signature.Of(h.Verify)
-	if err != nil {
-		return err
-	}
-	return sender.CheckSecret(secret)
 }

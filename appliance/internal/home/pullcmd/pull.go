@@ -156,7 +156,7 @@ func (c Pull) Run(ctx context.Context) error {
 	}
 	p := pull.New(computer.Relay, computer.Key, nil, j, log)
 	p.Targets, p.DefaultTarget = targets.handler, targets.usual
-	p.Once, p.Only = c.Once, c.only
+	p.Once, p.Only, p.SenderKeys = c.Once, c.only, filepath.Join(computer.State, senderKeysName)
 	p.TryFor, p.TryURLsFor = c.TryFor.limits()
 	if c.Offline {
 		p.Relay = nil
@@ -220,6 +220,9 @@ func (c Pull) awaitJournal(ctx context.Context, computer home.Computer, log *slo
 		waited = other
 	}
 }
+
+// senderKeysName is the file in the state folder that keeps the public keys of senders.
+const senderKeysName = "pull-sender-keys.json"
 
 // lockName is the file in the state folder that a pull locks if it has no socket, such as when the path is too long for one.
 const lockName = "pull.lock"

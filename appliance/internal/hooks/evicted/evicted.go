@@ -15,10 +15,10 @@ import (
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
-const (
-	fileName = "pull-evicted.json"
-	keep     = 7 * 24 * time.Hour
-)
+// FileName is the name of the file in the state folder.
+const FileName = "pull-evicted.json"
+
+const keep = 7 * 24 * time.Hour
 
 // Loss describes the failed deliveries of one hook that have left the log.
 type Loss struct {
@@ -36,7 +36,7 @@ const RedoLog = "redo"
 // Read returns the losses within a week of now from the folder of a journal. A missing or damaged file counts as empty.
 func Read(folder string, now time.Time) Losses {
 	var all Losses
-	text, err := os.ReadFile(filepath.Join(folder, fileName))
+	text, err := os.ReadFile(filepath.Join(folder, FileName))
 	if err != nil || json.Unmarshal(text, &all) != nil || all == nil {
 		return Losses{}
 	}
@@ -63,5 +63,5 @@ func (all Losses) Write(folder string) error {
 	if err != nil {
 		return err
 	}
-	return durable.ReplaceFile(filepath.Join(folder, fileName), text, 0o600)
+	return durable.ReplaceFile(filepath.Join(folder, FileName), text, 0o600)
 }

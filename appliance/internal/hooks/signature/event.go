@@ -84,8 +84,8 @@ func (s Sender) IsChallenge(r webhook.Request) bool {
 	}
 	query, _ := url.ParseQuery(r.Query()) // it has the parameters that are well formed
 	switch {
-	case r.Method == http.MethodGet: // Meta and WebSub, Dropbox, X
-		return slices.ContainsFunc([]string{"hub.challenge", "challenge", "crc_token"}, query.Has)
+	case r.Method == http.MethodGet: // Meta and WebSub, Dropbox, X, WeChat
+		return slices.ContainsFunc([]string{"hub.challenge", "challenge", "crc_token", weChatEcho}, query.Has)
 	case query.Has("validationToken"): // Microsoft Graph
 		return true
 	case slices.Contains(r.Values("Twitch-Eventsub-Message-Type"), "webhook_callback_verification"):
@@ -101,7 +101,7 @@ func ChallengeValue(r webhook.Request) string {
 	}
 	query, _ := url.ParseQuery(r.Query()) // it has the parameters that are well formed
 	inBody, _ := eventfilter.DocumentOf(r.Body).Find([]string{"challenge"})
-	return cmp.Or(inBody, query.Get("hub.challenge"), query.Get("challenge"), query.Get("validationToken"))
+	return cmp.Or(inBody, query.Get("hub.challenge"), query.Get("challenge"), query.Get("validationToken"), query.Get(weChatEcho))
 }
 
 func isSlackChallenge(r webhook.Request) bool { return hasField(r, "type", "url_verification") }

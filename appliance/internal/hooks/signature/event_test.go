@@ -76,6 +76,9 @@ func TestEachSenderIsImitated(t *testing.T) {
 	now := time.Unix(1760000000, 0)
 	for _, s := range named() {
 		mustHaveItsFunctions(t, s)
+		if s.UsesPublicKeys() { // nobody can imitate its token
+			continue
+		}
 		for _, secret := range []string{"whsec_c2VjcmV0", "whsec_no-base64", "c2VjcmV0"} {
 			for _, body := range [][]byte{nil, {}, []byte(`{"a": 1}`), []byte("b=2&a=1+1"), []byte("\xff;=")} {
 				e := Event{URL: "https://relay.example/hooks/a/b", ID: "id-1", Body: body, DefaultType: "made"}
@@ -88,7 +91,7 @@ func TestEachSenderIsImitated(t *testing.T) {
 				if _, errOther := s.Check(a, []string{"b3RoZXI="}); err != nil || errOther == nil {
 					t.Errorf("%s, %s, %q: Check = %v, and with another secret %v", s.Name, secret, body, err, errOther)
 				}
-				if !proof.Timed && proof.ID != e.ID {
+				if !proof.Timed && !s.HasTimeInBody && proof.ID != e.ID {
 					t.Errorf("%s: the id is %q, want %s from the first of idHeaders", s.Name, proof.ID, e.ID)
 				}
 				if types := s.Types(r); body == nil && slices.Contains(types, "made") != s.HasTypes() || body != nil && string(r.Body) != string(body) {

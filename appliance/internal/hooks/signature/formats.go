@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"net/url"
 	"strings"
@@ -213,6 +214,30 @@ func giteaPayload(r webhook.Request) [][]byte {
 func readShopify(r webhook.Request) (claim, error) {
 	value, err := header(r, "X-Shopify-Hmac-Sha256")
 	return claim{hash: sha256.New, signed: [][]byte{r.Body}, macs: [][]byte{fromBase64(value)}}, err
+}
+
+// LINE sends X-Line-Signature: <base64>, of the body alone. The time of the newest event in it counts.
+
+const lineHeader = "X-Line-Signature"
+
+func readLINE(r webhook.Request) (claim, error) {
+	value, err := header(r, lineHeader)
+	c := claim{hash: sha256.New, signed: [][]byte{r.Body}, macs: [][]byte{fromBase64(value)}}
+	if err != nil {
+		return c, err
+	}
+	var body struct {
+		Events []struct{ Timestamp int64 } // in Unix milliseconds
+	}
+	_ = json.Unmarshal(r.Body, &body) // any other body has no events
+	var newest int64
+	for _, e := range body.Events {
+		newest = max(newest, e.Timestamp)
+	}
+	if newest > 0 {
+		c.time = unix(time.UnixMilli(newest))
+	}
+	return c, nil
 }
 
 // gitLabKeys accepts a signing token, and any text as a secret token.

@@ -26,11 +26,14 @@ func hmacSender(header string) (Sender, error) {
 		return Sender{}, err
 	}
 	return Sender{
-		Name: hmacName + ":" + header, keys: plainKeys, hmacHeader: header,
-		read:    func(webhook.Request) (claim, error) { return claim{}, ErrWrong }, // Check does not call it
+		Name: hmacName + ":" + header, keys: plainKeys, hmacHeader: header, check: Sender.checkHMAC,
+		read:    readNothing,
 		signNew: form{hash: crypto.SHA256, encoding: encodings()[0]}.signer(header),
 	}, nil
 }
+
+// readNothing is the read of a sender that has its own check, and no time that tells when a request was sent.
+func readNothing(webhook.Request) (claim, error) { return claim{}, ErrWrong }
 
 // encoding is a way to write a MAC as text.
 type encoding struct {
@@ -119,7 +122,8 @@ func validForm(readings []reading, body []byte, secrets []string) (f form, found
 }
 
 // checkHMAC is Check for hmac:.
-func (s Sender) checkHMAC(r webhook.Request, secrets []string) (Proof, error) {
+func (s Sender) checkHMAC(a Arrival, secrets []string) (Proof, error) {
+	r := a.Request
 	readings, err := s.readings(r)
 	if err != nil {
 		return Proof{}, err

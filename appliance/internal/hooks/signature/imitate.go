@@ -126,6 +126,9 @@ func contentType(body []byte) string {
 	if bytes.HasPrefix(text, []byte("{")) || bytes.HasPrefix(text, []byte("[")) || json.Valid(text) {
 		return "application/json"
 	}
+	if bytes.HasPrefix(text, []byte("<xml>")) {
+		return "text/xml"
+	}
 	if _, err := url.ParseQuery(string(body)); err == nil && bytes.Contains(text, []byte("=")) && !bytes.ContainsAny(text, " \n<") {
 		return formType
 	}
@@ -180,6 +183,11 @@ func newGitHub(r *webhook.Request, id string, keys [][]byte, now time.Time) {
 	r.Headers = append(r.Headers, [2]string{"X-Hub-Signature", "sha1=" + hex.EncodeToString(mac(sha1.New, keys[0], [][]byte{r.Body}))})
 }
 
-func newShopify(r *webhook.Request, _ string, keys [][]byte, _ time.Time) {
-	r.Headers = append(r.Headers, [2]string{"X-Shopify-Hmac-Sha256", base64.StdEncoding.EncodeToString(mac(sha256.New, keys[0], [][]byte{r.Body}))})
+func newBase64(name string) firstSigner {
+	return func(r *webhook.Request, _ string, keys [][]byte, _ time.Time) {
+		r.Headers = append(r.Headers, [2]string{name, base64.StdEncoding.EncodeToString(mac(sha256.New, keys[0], [][]byte{r.Body}))})
+	}
 }
+
+// leaveUnsigned is for a sender that signs with a private key.
+func leaveUnsigned(*webhook.Request, string, [][]byte, time.Time) {}

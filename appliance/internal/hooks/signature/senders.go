@@ -22,8 +22,23 @@ type Sender struct {
 	// Deadline is how long a relay may hold the sender, which leaves time for the way there and back. It is 0 if the
 	// sender waits ten seconds or more.
 	Deadline time.Duration
-	// knownBy is a header that only this sender has. A sender with a Deadline needs one.
+	// knownBy is a header that only this sender has. A sender with a Deadline needs one, or knownByQuery.
 	knownBy string
+	// knownByQuery recognises a sender that has no header of its own. It is nil for most senders.
+	knownByQuery func(query string) bool
+	// Asks is what the owner enters for a sender that signs with a private key, in the place of a secret. DefaultSecret
+	// stands for an empty answer, unless it is "".
+	Asks, DefaultSecret string
+	// keySets returns the URLs of the public keys that a secret calls for. It is nil for a sender with a shared secret.
+	keySets func(secret string) []string
+	// check takes the place of Check for a sender whose signature is not an HMAC in one form. It is nil for most senders.
+	check func(s Sender, a Arrival, secrets []string) (Proof, error)
+	// maxAge and maxLead are how far the signed time may be before and after the arrival. 0 means Tolerance.
+	maxAge, maxLead time.Duration
+	// HasTimeInBody means that the time of the event counts as that of the signature, so that nobody can renew it.
+	HasTimeInBody bool
+	// SignsURL means that the signature covers the URL of the hook.
+	SignsURL bool
 	// keys returns the keys that a secret may stand for. An index means the same derivation for every secret, and has
 	// nil if the secret does not allow it.
 	keys func(secret string) ([][]byte, error)
@@ -32,11 +47,13 @@ type Sender struct {
 	// sign returns the headers with a new signature for a request that has passed Check. It gets at least one key. It is
 	// nil if the old signature stays.
 	sign func(r webhook.Request, keys [][]byte, url string, now time.Time) [][2]string
+	// signQuery is like sign for a sender whose signature is in the query, and returns the whole query.
+	signQuery func(r webhook.Request, secret string, now time.Time) string
 	// signNew signs a request that has no signature yet, for Imitate.
 	signNew firstSigner
 	// tokenHeader has the secret itself, which passes in the place of a signature. It is "" for most senders.
 	tokenHeader string
-	// hmacHeader has an HMAC of the body in any form, which takes the place of read. It is set only for hmac:.
+	// hmacHeader has an HMAC of the body in any form. It is set only for hmac:.
 	hmacHeader string
 	// idHeaders may have the id of an event, which no signature covers. The first one that a request has counts.
 	idHeaders []string
@@ -116,7 +133,7 @@ func newSenders() []Sender {
 		// Two steps of one call can have equal forms.
 		// Sources: twilio.com/docs/usage/webhooks/webhooks-connection-overrides, and the npm package twilio.
 		{
-			Name: "twilio", keys: plainKeys, read: readTwilio, sign: signTwilio, signNew: newTwilio, idHeaders: []string{"I-Twilio-Idempotency-Token"},
+			Name: "twilio", SignsURL: true, keys: plainKeys, read: readTwilio, sign: signTwilio, signNew: newTwilio, idHeaders: []string{"I-Twilio-Idempotency-Token"},
 			usualHeaders: []string{"User-Agent: TwilioProxy/1.1"},
 		},
 
@@ -161,12 +178,39 @@ func newSenders() []Sender {
 		// It waits five seconds, of which the connection may take one.
 		// Source: shopify.dev/docs/apps/build/webhooks/verify-deliveries.
 		{
-			Name: "shopify", Deadline: 4 * time.Second, knownBy: "X-Shopify-Hmac-Sha256", keys: plainKeys, read: readShopify, signNew: newShopify,
+			Name: "shopify", Deadline: 4 * time.Second, knownBy: "X-Shopify-Hmac-Sha256", keys: plainKeys, read: readShopify, signNew: newBase64("X-Shopify-Hmac-Sha256"),
 			idHeaders: []string{"X-Shopify-Webhook-Id"}, typeHeader: "X-Shopify-Topic",
 			usualHeaders: []string{
 				"User-Agent: Shopify-Captain-Hook", "X-Shopify-Shop-Domain: example.myshopify.com", "X-Shopify-API-Version: 2026-10",
 				"X-Shopify-Event-Id: {id}", "X-Shopify-Triggered-At: {time}",
 			},
+		},
+
+		// A request has any number of events, each with its own type and time. The test of a URL is signed, and has none.
+		// Sources: developers.line.biz/en/docs/messaging-api/receiving-messages, and the npm package @line/bot-sdk.
+		{
+			Name: "line", keys: plainKeys, read: readLINE, signNew: newBase64(lineHeader), HasTimeInBody: true, maxAge: time.Hour,
+			usualHeaders: []string{"User-Agent: LineBotWebhook/2.0"},
+		},
+
+		// It waits five seconds, and then sends the same body again. Its handshake is signed.
+		// Sources: the guide to access of developers.weixin.qq.com/doc/offiaccount, and the npm package wechat.
+		{
+			Name: "wechat", Deadline: 4 * time.Second, knownByQuery: isWeChatQuery, keys: weChatKeys, read: readWeChat, check: checkWeChat,
+			signQuery: signWeChat, signNew: newWeChat, isChallenge: isWeChatHandshake, maxAge: 10 * time.Minute, maxLead: 10 * time.Minute,
+		},
+
+		// Source: "Authenticate requests from the Bot Connector service to your bot", in the manual of Azure's Bot Service.
+		{
+			Name: "teams", Asks: "App ID of the bot", keys: teamsKeys, read: readNothing, check: checkBearer(checkTeams),
+			keySets: func(string) []string { return []string{teamsKeySet} }, signNew: leaveUnsigned, typeFields: []string{"type"},
+		},
+
+		// Source: developers.google.com/workspace/chat/verify-requests-from-chat.
+		{
+			Name: "googlechat", spellings: []string{"google-chat"}, keys: googleChatKeys, read: readNothing, check: checkBearer(checkGoogleChat),
+			Asks: "Project number, or nothing if the app's Authentication Audience is its endpoint URL", DefaultSecret: ownURL,
+			keySets: googleChatKeySets, SignsURL: true, signNew: leaveUnsigned, typeFields: []string{"type"},
 		},
 
 		// Linear and PagerDuty wait five seconds, and then send the event again. A hook checks them with hmac:.
@@ -237,10 +281,13 @@ func orList(items []string) string {
 	return strings.Join(items[:last], ", ") + " or " + items[last]
 }
 
-// DeadlineOf returns the Deadline of the sender that the headers of a request show, or 0. Nothing proves that sender.
-func DeadlineOf(h http.Header) time.Duration {
+// DeadlineOf returns the Deadline of the sender that the headers or the query of a request show, or 0. Nothing proves that
+// sender.
+func DeadlineOf(h http.Header, query string) time.Duration {
 	for _, s := range senders() {
-		if s.Deadline > 0 && h.Get(s.knownBy) != "" {
+		isInQuery := s.knownByQuery != nil && s.knownByQuery(query)
+		isInHeader := s.knownBy != "" && h.Get(s.knownBy) != ""
+		if isInQuery || isInHeader {
 			return s.Deadline
 		}
 	}
@@ -269,7 +316,7 @@ func IDOf(r webhook.Request) (name, value string) {
 
 // SignsAnew reports whether the program of a hook that names the sender gets a fresh signature with each try of a request.
 func (s Sender) SignsAnew(r webhook.Request) bool {
-	if s.sign == nil {
+	if s.sign == nil && s.signQuery == nil {
 		return false
 	}
 	_, err := s.read(r)

@@ -1,6 +1,7 @@
 package signature
 
 import (
+	"cmp"
 	"net/http"
 	"os"
 	"slices"
@@ -24,9 +25,12 @@ func mustHaveItsFunctions(t *testing.T, s Sender) {
 func imitation(t *testing.T, s Sender) (r webhook.Request, timed bool) {
 	t.Helper()
 	mustHaveItsFunctions(t, s)
-	r, err := s.Imitate(Event{URL: "https://relay.example/hooks/a", ID: "id-1", DefaultType: "made"}, "whsec_c2VjcmV0", time.Now())
+	r, err := s.Imitate(Event{URL: "https://relay.example/hooks/a", ID: "id-1", DefaultType: "made"}, cmp.Or(s.DefaultSecret, "whsec_c2VjcmV0"), time.Now())
 	if err != nil {
 		t.Fatal(s.Name, err)
+	}
+	if s.UsesPublicKeys() || s.HasTimeInBody { // an imitation has neither a token nor an event of LINE
+		return r, true
 	}
 	c, err := s.read(r)
 	if err != nil {
@@ -37,27 +41,30 @@ func imitation(t *testing.T, s Sender) (r webhook.Request, timed bool) {
 
 func TestEachRowIsComplete(t *testing.T) {
 	for _, s := range senders() {
-		if (s.Deadline > 0) != (s.knownBy != "") {
+		if (s.Deadline > 0) != (s.knownBy != "" || s.knownByQuery != nil) {
 			t.Errorf("the row of %q must have both Deadline and knownBy, or neither", s.Name)
 		}
 	}
 	for _, s := range named() {
 		r, timed := imitation(t, s)
-		if timed && s.sign == nil {
+		if timed && !s.SignsAnew(r) && !s.UsesPublicKeys() && !s.HasTimeInBody {
 			t.Errorf("%s signs a time, so its row needs sign, or a late event would reach the program with an old signature", s.Name)
+		}
+		headers := http.Header{}
+		for _, h := range r.Headers {
+			headers.Add(h[0], h[1])
+		}
+		if got := DeadlineOf(headers, r.Query()); got != s.Deadline {
+			t.Errorf("an event of %s gets the deadline %v, want %v: knownBy must be a header that only this sender has", s.Name, got, s.Deadline)
+		}
+		if s.check != nil || s.HasTimeInBody { // the body tells its events apart
+			continue
 		}
 		if name, _ := IDOf(r); (name == "") != s.onlyIfNamed {
 			t.Errorf("without verify=, the id of %s is in the header %q, although onlyIfNamed is %t", s.Name, name, s.onlyIfNamed)
 		}
 		if timed && s.signedIDHeader == "" || !timed && len(s.idHeaders) == 0 {
 			t.Errorf("the row of %s lacks the header with the id of an event: signedIDHeader if it signs a time, and otherwise idHeaders", s.Name)
-		}
-		headers := http.Header{}
-		for _, h := range r.Headers {
-			headers.Add(h[0], h[1])
-		}
-		if got := DeadlineOf(headers); got != s.Deadline {
-			t.Errorf("an event of %s gets the deadline %v, want %v: knownBy must be a header that only this sender has", s.Name, got, s.Deadline)
 		}
 	}
 }

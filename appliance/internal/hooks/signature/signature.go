@@ -26,11 +26,14 @@ var ErrWrong = errors.New("its signature does not match the secret")
 
 var errWrongToken = errors.New("its token does not match the secret")
 
-// missingHeader begins the error for a request that lacks a header of its signature. Journals have stored this text.
-const missingHeader = "it lacks the header "
+// These begin the error for a request that lacks a part of its signature. Journals have stored the texts.
+const (
+	missingHeader    = "it lacks the header "
+	missingParameter = "it lacks the parameter "
+)
 
 // IsMissing reports whether the text of an error of Check means that the request is unsigned.
-func IsMissing(text string) bool { return strings.HasPrefix(text, missingHeader) }
+func IsMissing(text string) bool { return hasAnyPrefix(text, missingHeader, missingParameter) }
 
 // claim is a signature as a request has it.
 type claim struct {
@@ -55,12 +58,14 @@ type Arrival struct {
 	Received time.Time
 	URLs     []string // the URLs of its hook, without a path below it and without a query
 	Below    string   // what followed the URL of the hook
+	// Key returns a key of a set in KeySets, if it counts at the time of arrival. Check passes its error on.
+	Key func(set, id string) (PublicKey, error)
 }
 
 // Check returns an error unless one of the secrets has signed a request when it arrived, or is its token.
 func (s Sender) Check(a Arrival, secrets []string) (Proof, error) {
-	if s.hmacHeader != "" {
-		return s.checkHMAC(a.Request, secrets)
+	if s.check != nil {
+		return s.check(s, a, secrets)
 	}
 	if s.hasToken(a.Request, secrets) {
 		return Proof{Signed: [][]byte{a.Request.Body}, ID: s.id(a.Request)}, nil
@@ -92,7 +97,7 @@ func (s Sender) Check(a Arrival, secrets []string) (Proof, error) {
 	if c.time == "" {
 		return Proof{Signed: c.signed, ID: s.id(a.Request)}, nil
 	}
-	return Proof{Signed: c.signed, Timed: true}, checkTime(c.time, a.Received)
+	return Proof{Signed: c.signed, Timed: true}, s.checkTime(c.time, a.Received)
 }
 
 // id returns the id of an event. A request without one is still valid.
@@ -135,13 +140,13 @@ func parseTime(text string) (signed time.Time, ok bool) {
 	return time.Unix(int64(seconds), 0).UTC(), err == nil
 }
 
-func checkTime(text string, received time.Time) error {
+func (s Sender) checkTime(text string, received time.Time) error {
 	signed, ok := parseTime(text)
 	if !ok {
 		return errors.New("the time of its signature is malformed")
 	}
-	if off := received.Sub(signed).Abs(); off > Tolerance {
-		return fmt.Errorf("the time of its signature is %v from that at which the relay received it: it is a replay, or a clock was wrong then", off.Round(time.Second))
+	if age := received.Sub(signed); age > cmp.Or(s.maxAge, Tolerance) || -age > cmp.Or(s.maxLead, Tolerance) {
+		return fmt.Errorf("the time of its signature is %v from that at which the relay received it: it is a replay, or a clock was wrong then", age.Abs().Round(time.Second))
 	}
 	return nil
 }
@@ -160,6 +165,15 @@ func (s Sender) Sign(r webhook.Request, secrets []string, url string, now time.T
 		keys = s.derivedAlike(keys, r, secrets)
 	}
 	return s.sign(r, keys, url, now)
+}
+
+// SignQuery returns the query of a request that has passed Check. If the signature is there, it is made now with the first
+// secret.
+func (s Sender) SignQuery(r webhook.Request, secrets []string, now time.Time) string {
+	if s.signQuery == nil || len(secrets) == 0 {
+		return r.Query()
+	}
+	return s.signQuery(r, secrets[0], now)
 }
 
 // derivedAlike returns the keys that are derived in the same way as a key that has signed a request. It returns

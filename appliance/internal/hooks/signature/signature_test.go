@@ -143,7 +143,7 @@ func TestHeadersShowImpatientSenders(t *testing.T) {
 		"X-Gitea-Delivery": 4 * time.Second, "X-Shopify-Hmac-Sha256": 4 * time.Second, "X-Slack-Signature": 2500 * time.Millisecond,
 		"X-Gitlab-Token": 0,
 	} {
-		if got := DeadlineOf(http.Header{name: {"1"}, "X-Github-Delivery": {"1"}}); got != want {
+		if got := DeadlineOf(http.Header{name: {"1"}, "X-Github-Delivery": {"1"}}, ""); got != want {
 			t.Errorf("%s: %v, want %v", name, got, want)
 		}
 	}

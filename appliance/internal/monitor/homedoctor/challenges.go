@@ -15,7 +15,7 @@ import (
 // has the URL can send one.
 func (f *findings) challenges(ctx context.Context, h Computer) {
 	hooks, _ := h.Hooks() // an error is reported already
-	hooks = slices.DeleteFunc(slices.Clone(hooks), func(hook pull.Hook) bool { return hook.Verify != "" && hook.Verify != "slack" })
+	hooks = slices.DeleteFunc(slices.Clone(hooks), func(hook pull.Hook) bool { return !slices.Contains([]string{"", "slack", "wechat"}, hook.Verify) })
 	if h.Log == nil || len(hooks) == 0 {
 		return
 	}

@@ -65,8 +65,11 @@ func (h Computer) adviseOnWait(ctx context.Context, hook pull.Hook, e journal.En
 		return ""
 	}
 	do := "widen its tolerance for that age, which also gives somebody who has seen a request more time to send it again"
-	if name := signature.Renewable(request); name != "" {
+	switch name := signature.Renewable(request); {
+	case name != "":
 		do = "run holdmail hook secret " + hook.Name + " --verify " + name + ", so that each try is signed anew"
+	case signature.HasExpiringToken(request): // it does not cover the body, so a wider tolerance would let others forge events for longer
+		do = "let it check the token against the time in the header Holdmail-Received-At, which a late request has"
 	}
 	return fmt.Sprintf("the last had waited %v: if the program refuses it as too old, %s, or else ", waited.Round(time.Second), do)
 }

@@ -80,6 +80,8 @@ func TestALateRefusalGetsTheRemedyOfItsSender(t *testing.T) {
 	const none, wider = "correct the program", "the last had waited 6s: if the program refuses it as too old, widen its tolerance"
 	stripe, paddle := [][2]string{{"Stripe-Signature", "t=1,v1=00"}}, [][2]string{{"Paddle-Signature", "ts=1;h1=00"}}
 	svix := [][2]string{{"Svix-Id", "1"}, {"Svix-Timestamp", "1"}, {"Svix-Signature", "v1,AA=="}}
+	token := [][2]string{{"Authorization", "Bearer eyJhbGciOiJSUzI1NiJ9.eyJleHAiOjF9.c2ln"}} // RS256, and {"exp":1}
+	const byArrival = "the last had waited 1h0m0s: if the program refuses it as too old, let it check the token against the time in the header Holdmail-Received-At"
 	for _, tt := range []struct {
 		verified     string
 		headers      [][2]string
@@ -91,6 +93,8 @@ func TestALateRefusalGetsTheRemedyOfItsSender(t *testing.T) {
 		{"", paddle, time.Hour, 0, "the last had waited 1h0m0s: if the program refuses it as too old, run holdmail hook secret site --verify paddle,"},
 		{"", svix, 6 * time.Second, 0, "the last had waited 6s: if the program refuses it as too old, run holdmail hook secret site --verify svix,"},
 		{"", nil, 6 * time.Second, 0, wider},
+		{"", token, time.Hour, 0, byArrival},
+		{"teams", token, time.Hour, 0, byArrival},
 		{"hmac:Linear-Signature", nil, 6 * time.Second, 0, wider},
 		{"stripe", stripe, time.Hour, 0, none},
 	} {

@@ -55,6 +55,9 @@ func Open(path string, key seal.Key, limits Limits) (*Journal, error) {
 	return j, nil
 }
 
+// Files returns the paths of all files that the journal at path may have. Remove them in this order.
+func Files(path string) []string { return []string{path, path + redoSuffix, path + resultsSuffix} }
+
 func open(path string, key seal.Key, limits Limits) (*Journal, error) {
 	facts, err := newCipher(key)
 	if err != nil {

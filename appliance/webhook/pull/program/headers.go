@@ -96,7 +96,7 @@ func environment(d pull.Delivery) []string {
 	if headers.Get("User-Agent") == "" {
 		headers.Del("User-Agent")
 	}
-	all := []string{"HOLDMAIL_HOOK=" + d.Hook.Name, "HOLDMAIL_METHOD=" + d.Request.Method, "HOLDMAIL_PATH=" + d.Path, "HOLDMAIL_QUERY=" + d.Request.Query()}
+	all := []string{"HOLDMAIL_HOOK=" + d.Hook.Name, "HOLDMAIL_METHOD=" + d.Request.Method, "HOLDMAIL_PATH=" + d.Path, "HOLDMAIL_QUERY=" + d.Query()}
 	variables := map[string][]string{} // Api-Key and Api_key share a variable
 	for _, name := range slices.Sorted(maps.Keys(headers)) {
 		variable := strings.ReplaceAll(strings.ToUpper(name), "-", "_")

@@ -132,7 +132,7 @@ func request(ctx context.Context, d pull.Delivery, to *url.URL) (*http.Request, 
 
 // Request returns the request that Deliver sends, without its body.
 func (h *HTTP) Request(ctx context.Context, d pull.Delivery) (*http.Request, error) {
-	to, err := h.target.For(d.Hook.Name, d.Path, d.Request.Query())
+	to, err := h.target.For(d.Hook.Name, d.Path, d.Query())
 	if err != nil {
 		return nil, sendError(err)
 	}

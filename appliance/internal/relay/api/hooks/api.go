@@ -141,7 +141,7 @@ func (a *API) hookRoutes() (routes []api.Route) {
 // delivery is lost.
 func (a *API) Rules() []api.Rule {
 	return slices.Concat([]api.Rule{
-		{Is: storage.ErrFull, Answer: api.Unavailable("too many deliveries wait", time.Minute)},
+		{Is: storage.ErrFull, Answer: api.Unavailable("too many deliveries wait", 10*time.Minute)}, // as Conch's relay does
 	}, api.StoreRules(), []api.Rule{
 		{Is: hookqueue.ErrClock, Answer: api.Unavailable(hookqueue.ErrClock.Error(), time.Minute)},
 		{Is: membudget.ErrBusy, Answer: api.Unavailable(membudget.ErrBusy.Error(), busyRetryAfter)},

@@ -45,7 +45,11 @@ func (a *API) deliver(w http.ResponseWriter, r *http.Request) error {
 	}
 	request.Of(r).Traffic.Deposited()
 	request.Of(r).Memory.FreeAll() // waiting for the answer needs no memory
-	if deadline := signature.DeadlineOf(r.Header); deadline > 0 {
+	query := r.URL.RawQuery
+	if c.Conch != nil { // Conch answers WeChat itself, and uses more of the five seconds than this relay would leave it
+		query = ""
+	}
+	if deadline := signature.DeadlineOf(r.Header, query); deadline > 0 {
 		pending.Hurry(arrived.Add(deadline))
 	}
 	answer := pending.Wait(r.Context())

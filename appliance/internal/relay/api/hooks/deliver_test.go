@@ -113,7 +113,18 @@ func (anyHook) Registered(context.Context, storage.Hook) (bool, error) { return 
 
 // The sender's time runs from its arrival, also while it waits for memory.
 func TestImpatientSenderIsAnsweredInTime(t *testing.T) {
-	for header, want := range map[string]time.Duration{"X-Gitea-Delivery": 4 * time.Second, "X-Github-Delivery": 10 * time.Second} {
+	const weChat = "?signature=a&timestamp=1&nonce=2"
+	for _, tt := range []struct {
+		header, query string
+		conch         bool
+		want          time.Duration
+	}{
+		{"X-Gitea-Delivery", "", false, 4 * time.Second},
+		{"X-Github-Delivery", "", false, 10 * time.Second},
+		{"Accept", weChat, false, 4 * time.Second},
+		{"Accept", weChat, true, 10 * time.Second},
+	} {
+		header, want := tt.header, tt.want
 		synctest.Test(t, func(t *testing.T) {
 			q, err := hookqueue.Open(t.Context(), hookqueue.Options{Store: forgetfulStore{}, Sealer: forgetfulStore{}, MaxLive: 1, MaxPolls: 1})
 			if err != nil {
@@ -130,7 +141,10 @@ func TestImpatientSenderIsAnsweredInTime(t *testing.T) {
 			other.Received()
 			time.AfterFunc(time.Second, other.FreeAll)
 			a := New(Options{Computers: []HomeComputer{{Queue: anyHook{q}, Budgets: &hookBudget{}}}, MaxBody: 1 << 17})
-			r := httptest.NewRequest(http.MethodPost, "/hooks/a", iotest.ErrReader(io.EOF))
+			if tt.conch { // only its presence counts here
+				a.computers[0].Conch = struct{ ConchQueue }{}
+			}
+			r := httptest.NewRequest(http.MethodPost, "/hooks/a"+tt.query, iotest.ErrReader(io.EOF))
 			r.SetPathValue("id", "a")
 			r.Header.Set(header, "1")
 			began := time.Now()

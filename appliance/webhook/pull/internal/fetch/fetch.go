@@ -56,7 +56,7 @@ type Sink interface {
 // Arrival is what a Sink did with a delivery.
 type Arrival struct {
 	Fate Fate
-	// Full says why there is no room for a delivery that is Left, if that is the reason. With InOrder, the later ones of its
+	// Full says what a delivery that is Left waits for, if that is room or keys. With InOrder, the later ones of its
 	// hook must stay at the relay too.
 	Full    error
 	InOrder bool

@@ -33,6 +33,13 @@ func (f *Fetcher) Register(result chan<- error) {
 	f.waiting = append(f.waiting, result)
 }
 
+// EndLeases has the relay hand out again what was left there, without waiting for the end of a long poll.
+func (f *Fetcher) EndLeases() {
+	f.connected = false
+	f.version++ // a registration that is under way may come too early
+	f.Register(make(chan error, 1))
+}
+
 // registerForWaiting starts the registration for the calls of Register.
 func (f *Fetcher) registerForWaiting(ctx context.Context) {
 	waiting := f.waiting

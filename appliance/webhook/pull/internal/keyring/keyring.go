@@ -1,0 +1,202 @@
+// Package keyring keeps the public keys that senders publish, also after they have withdrawn one, and fetches them anew.
+//
+// It checks no signature, and never asks a relay, which could then forge events.
+package keyring
+
+import (
+	"context"
+	"crypto/x509"
+	"encoding/json/v2"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net/http"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
+	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/loop"
+	"github.com/holdmail/holdmail/storage/durable"
+)
+
+const (
+	refreshEvery = 6 * time.Hour
+	maxListAge   = 24 * time.Hour      // an older list says nothing about a later event
+	keepRetired  = 90 * 24 * time.Hour // for events that wait, and for replays
+	// The pause between two calls for one set doubles up to maxPause. It begins anew after quietTime without a call.
+	minPause  = time.Second
+	maxPause  = time.Minute
+	quietTime = 10 * time.Minute
+)
+
+// ErrWaits means that only a newer list of keys can decide.
+var ErrWaits = errors.New("the public keys of the sender are not fetched yet")
+
+// Ring has sets of keys, each named by its URL. Its methods must be called on the loop, after Load.
+type Ring struct {
+	Path   string // of the file that keeps the keys; with "" they are only in memory
+	Client *http.Client
+	Loop   *loop.Loop
+	Now    func() time.Time
+	Log    *slog.Logger
+	// Arrived is called when a list has come for which Key has returned ErrWaits.
+	Arrived func()
+
+	sets map[string]*set
+	used []string
+}
+
+// set has the keys that were ever found at a URL. The file has its exported fields.
+type set struct {
+	Fetched time.Time `json:"fetched"` // when the last successful call began
+	Keys    []key     `json:"keys"`
+
+	isWanted bool // Key has returned ErrWaits since the last successful call
+	isBusy   bool
+	called   time.Time // when the last call ended; zero before that
+	pause    time.Duration
+	err      error // of the last call
+}
+
+type key struct {
+	ID           string    `json:"kid"`
+	Public       []byte    `json:"pkcs1"`
+	Endorsements []string  `json:"endorsements,omitempty"`
+	Retired      time.Time `json:"retired,omitzero"` // when a list first lacked it
+}
+
+// Load reads the file. Without it, only the retired keys are missing.
+func (r *Ring) Load() {
+	r.sets = map[string]*set{}
+	content, err := os.ReadFile(r.Path)
+	if err == nil {
+		err = json.Unmarshal(content, &r.sets)
+	}
+	if isDamaged := err != nil && !errors.Is(err, fs.ErrNotExist); isDamaged || r.sets == nil {
+		r.Log.Warn("the kept public keys of senders cannot be read, and are fetched again", "file", r.Path, "cause", err)
+		r.sets = map[string]*set{}
+	}
+}
+
+// Use names the sets that Refresh keeps up to date.
+func (r *Ring) Use(urls []string) { r.used = slices.Compact(slices.Sorted(slices.Values(urls))) }
+
+func (r *Ring) set(url string) *set {
+	if r.sets[url] == nil {
+		r.sets[url] = &set{}
+	}
+	return r.sets[url]
+}
+
+// Key returns a key for an event that has arrived at the relay at a time. It calls a key unknown only if a later list lacks it.
+func (r *Ring) Key(url, id string, arrived time.Time) (signature.PublicKey, error) {
+	s := r.set(url)
+	i := slices.IndexFunc(s.Keys, func(k key) bool { return k.ID == id })
+	switch {
+	case i < 0 && s.Fetched.After(arrived):
+		return signature.PublicKey{}, fmt.Errorf("its token names an unknown key, %.60q: it is forged, or the sender has published that key only while pull did not run", id)
+	case i < 0, arrived.Sub(s.Fetched) > maxListAge:
+		s.isWanted = true
+		return signature.PublicKey{}, s.waitError()
+	}
+	k := s.Keys[i]
+	if !k.Retired.IsZero() && arrived.After(k.Retired) {
+		return signature.PublicKey{}, fmt.Errorf("its token names the key %.60q, which the sender had withdrawn before", id)
+	}
+	public, err := x509.ParsePKCS1PublicKey(k.Public)
+	return signature.PublicKey{PublicKey: public, Endorsements: k.Endorsements}, err
+}
+
+func (s *set) waitError() error {
+	if s.err == nil {
+		return ErrWaits
+	}
+	return fmt.Errorf("%w: %w", ErrWaits, s.err)
+}
+
+// IsWanted reports whether an event waits for one of some sets.
+func (r *Ring) IsWanted(urls []string) bool {
+	return slices.ContainsFunc(urls, func(url string) bool { return r.set(url).isWanted })
+}
+
+// IsStarting reports whether the first call for a set is still to end.
+func (r *Ring) IsStarting() bool {
+	return slices.ContainsFunc(r.used, func(url string) bool { return r.set(url).called.IsZero() })
+}
+
+// Problem returns why a set cannot be had that an event waits for, or "".
+func (r *Ring) Problem() string {
+	for _, url := range r.used {
+		if s := r.set(url); s.isWanted && s.err != nil {
+			return s.waitError().Error()
+		}
+	}
+	return ""
+}
+
+// Refresh starts the calls that are due, and returns when to call it again at the latest.
+func (r *Ring) Refresh(ctx context.Context) (after time.Duration) {
+	after = refreshEvery
+	for _, url := range r.used {
+		s := r.set(url)
+		isDue := s.isWanted || s.called.IsZero() || r.Now().Round(0).Sub(s.Fetched).Abs() >= refreshEvery
+		switch left := s.pause - time.Since(s.called); {
+		case !isDue || s.isBusy:
+		case left > 0 && !s.called.IsZero():
+			after = min(after, left)
+		default:
+			r.start(ctx, url, s)
+		}
+	}
+	return after
+}
+
+func (r *Ring) start(ctx context.Context, url string, s *set) {
+	if time.Since(s.called) > quietTime {
+		s.pause = 0
+	}
+	s.isBusy, s.pause = true, min(max(2*s.pause, minPause), maxPause)
+	began := r.Now().Round(0)
+	r.Loop.Work(func() func() {
+		published, err := download(ctx, r.Client, url)
+		return func() {
+			if err != nil && s.err == nil && ctx.Err() == nil {
+				r.Log.Warn("the public keys of a sender cannot be fetched", "cause", err)
+			}
+			if s.isBusy, s.called, s.err = false, time.Now(), err; err != nil {
+				return
+			}
+			s.update(published, began)
+			r.save()
+			if s.isWanted {
+				s.isWanted = false
+				r.Arrived()
+			}
+		}
+	})
+}
+
+// update takes the keys that are published now, and retires the others.
+func (s *set) update(published []key, now time.Time) {
+	for _, k := range s.Keys {
+		if k.Retired.IsZero() {
+			k.Retired = now
+		}
+		if now.Sub(k.Retired) < keepRetired && !slices.ContainsFunc(published, func(other key) bool { return other.ID == k.ID }) {
+			published = append(published, k)
+		}
+	}
+	s.Keys, s.Fetched = published, now
+}
+
+func (r *Ring) save() {
+	content, err := json.Marshal(r.sets, json.Deterministic(true))
+	if err == nil && r.Path != "" {
+		err = durable.ReplaceFile(r.Path, content, 0o600)
+	}
+	if err != nil {
+		r.Log.Warn("the public keys of senders cannot be saved", "cause", err)
+	}
+}
