@@ -20,10 +20,14 @@ const backlogSenders = 64
 // backlogText returns a text of 1 KiB that no other number has.
 func backlogText(i int) string { return fmt.Sprintf("%01024d", i) }
 
-// eachSide returns a measurement that measures one program after the other.
+// eachSide measures one side after the other. The second can be slower, so they alternate in being the first.
 func eachSide(measure func(*testing.T, side) figure) measurement {
-	return func(t *testing.T, sides [2]side) [2]figure {
-		return [2]figure{measure(t, sides[0]), measure(t, sides[1])}
+	first := 1
+	return func(t *testing.T, sides [2]side) (figures [2]figure) {
+		first = 1 - first
+		figures[first] = measure(t, sides[first])
+		figures[1-first] = measure(t, sides[1-first])
+		return figures
 	}
 }
 
