@@ -1,6 +1,9 @@
 package pull
 
 import (
+	"errors"
+
+	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/webhook"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/fetch"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/identity"
@@ -52,6 +55,10 @@ func (in *inspector) Verify(e journal.Entry) (identity.Identity, error) {
 	}
 	hook := in.hooks.of(e)
 	id, err := in.verify(hook, r, path, receiptOf(e))
+	if errors.Is(err, signature.ErrNoKeys) { // only the owner's replay or change of the hook comes here
+		in.keys.Await(hook.keySets())
+		id, err = in.verify(hook, r, path, receiptOf(e))
+	}
 	if err != nil {
 		return identity.Identity{}, err
 	}

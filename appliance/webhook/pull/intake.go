@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/fetch"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/identity"
-	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/keyring"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/plan"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
@@ -142,7 +142,7 @@ func (in *intake) admit(s *fetch.Delivery, dated time.Time, hook Hook) fetch.Arr
 	case errors.Is(err, plan.ErrProbe): // the journal does not keep it, so no replay can hand it over
 		in.log.Debug("probe of the sender answered", "id", s.ID, "hook", hook.Name)
 		return fetch.Arrival{Fate: fetch.Done}
-	case errors.Is(err, keyring.ErrWaits):
+	case errors.Is(err, signature.ErrNoKeys):
 		return fetch.Arrival{Fate: fetch.Left, Full: err, InOrder: hook.Order != ""}
 	case err != nil: // the journal keeps it, because the secret may be mistyped or rotated
 		in.log.Warn("delivery set aside: "+err.Error(), "id", s.ID, "hook", hook.Name)

@@ -20,6 +20,7 @@ package pull
 import (
 	"cmp"
 	"context"
+	"errors"
 	"hash/crc32"
 	"log/slog"
 	"math/rand/v2"
@@ -27,6 +28,7 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/outgoing"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/fetch"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/keyring"
@@ -162,12 +164,12 @@ func (p *Pull) Run(ctx context.Context) error {
 	}
 	for {
 		wake := p.work(ctx)
+		longest := p.longestWait(wake)
+		if ctx.Err() == nil && p.Relay != nil {
+			longest = min(longest, p.keys.Refresh(ctx))
+		}
 		if p.isDone(ctx) {
 			return p.finish(ctx)
-		}
-		longest := p.longestWait(wake)
-		if ctx.Err() == nil {
-			longest = min(longest, p.keys.Refresh(ctx))
 		}
 		p.loop.Wait(ctx, longest)
 		if p.Once && p.Relay != nil && p.plan.Running() > 0 {
@@ -179,8 +181,8 @@ func (p *Pull) Run(ctx context.Context) error {
 // connect builds the parts from the exported fields.
 func (p *Pull) connect() (err error) {
 	p.keys = &keyring.Ring{
-		Path: p.SenderKeys, Client: &http.Client{Transport: newTransport(p.rule), CheckRedirect: noRedirects},
-		Loop: p.loop, Now: p.Now, Log: p.Log, Arrived: func() { p.fetcher.EndLeases() },
+		Path: p.SenderKeys, Client: &http.Client{Transport: newTransport(p.rule), CheckRedirect: noRedirects, Timeout: p.rule.Extend(20 * time.Second)},
+		Loop: p.loop, Now: p.Now, Log: p.Log, Arrived: func() { p.fetcher.EndLeases(signature.ErrNoKeys) },
 	}
 	p.keys.Load()
 	requests := &inspector{key: p.Key, journal: p.Journal, base: p.base, hooks: &p.hooks, keys: p.keys, targets: p.Targets}
@@ -234,8 +236,7 @@ func (p *Pull) work(ctx context.Context) (wake time.Duration) {
 func (p *Pull) launch(ctx context.Context) (wake time.Duration) {
 	works := ctx.Err() == nil && p.saver.hasSpace()
 	wake = p.step(ctx, works)
-	needsKeys := p.Once && p.keys.IsStarting()      // there is no later poll for what would wait for them
-	if works && !needsKeys && p.fetcher.Poll(ctx) { // the hooks may have changed, or the poll has failed at once
+	if works && p.fetcher.Poll(ctx) { // the hooks may have changed, or the poll has failed at once
 		wake = p.step(ctx, ctx.Err() == nil)
 	}
 	return wake
@@ -331,7 +332,11 @@ func (p *Pull) finish(ctx context.Context) error {
 		p.plan.WarnOfUntried()
 		p.step(ctx, false)
 	}
-	return cmp.Or(p.failure, p.unreached, p.fetcher.Err())
+	err := p.fetcher.Err()
+	if errors.Is(err, signature.ErrNoKeys) {
+		err = cmp.Or(p.keys.Problem(), err) // the cause may have come later
+	}
+	return cmp.Or(p.failure, p.unreached, err)
 }
 
 // fail ends Run with an error that only a person can help with.
@@ -346,7 +351,9 @@ func (p *Pull) fetched(r fetch.Report) {
 	if r.BacklogEnded {
 		p.plan.BacklogEnded()
 	}
-	r.Problem = cmp.Or(r.Problem, p.keys.Problem())
+	if err := p.keys.Problem(); err != nil {
+		r.Problem = cmp.Or(r.Problem, err.Error())
+	}
 	p.reporter.fetched(r)
 }
 

@@ -50,7 +50,7 @@ func (h Hook) keySets() []string {
 }
 
 // verify checks the signature of a request as of the time at which a relay received it. It returns plan.ErrProbe for a
-// probe of the sender, and keyring.ErrWaits if it cannot decide yet.
+// probe of the sender, and signature.ErrNoKeys if it cannot decide yet.
 func (in *inspector) verify(h Hook, r webhook.Request, path string, received time.Time) (identity.Identity, error) {
 	sender, err := signature.Of(h.Verify)
 	if err != nil {

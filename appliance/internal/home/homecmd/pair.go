@@ -63,6 +63,9 @@ func (p Pair) Validate() error {
 // Run prints the setup code once the key is on the disk. The instructions go to standard error,
 // so that a script reads only the code.
 func (p Pair) Run(ctx context.Context) error {
+	if p.Forget && p.File != p.Setting(settings.KeyVariable) { // the hooks and the log would be those of another key
+		return errors.New("--forget also deletes the hooks and the log: instead of --file, set HOLDMAIL_PULL_KEY, HOLDMAIL_PULL_HOOKS and HOLDMAIL_PULL_STATE as for that key's pull")
+	}
 	if p.Forget {
 		return pullcmd.Forget(ctx, home.Flags{
 			Settings: p.Settings, Relay: cmp.Or(p.Relay, p.Setting(settings.RelayVariable)), Key: p.File,

@@ -189,8 +189,8 @@ func (s hookSet) newSecrets(ctx context.Context, old, h pull.Hook) ([]string, er
 	switch {
 	case s.SecretFile != "" && h.Verify == "":
 		return nil, errSecretWithoutSender
-	case s.SecretFile != "", s.Verify != "" && (h.Verify != old.Verify || len(old.Secrets) == 0):
-		return s.readSecrets(ctx, h)
+	case s.SecretFile != "", s.Verify != "" && isNewSender(old, h):
+		return s.readSecrets(ctx, h, isNewSender(old, h))
 	case s.Verify != "":
 		cli.Tell("the hook keeps its secret; %s hook secret %s changes it", cli.ProgramName(), h.Name)
 	}

@@ -121,7 +121,7 @@ func (n hookNew) checkFits(ctx context.Context, path string, h pull.Hook) error 
 func (n hookNew) add(ctx context.Context, path string, h pull.Hook) (err error) {
 	asks := h.Verify != "" && n.asks()
 	if h.Verify != "" && !asks {
-		if h.Secrets, err = n.readSecrets(ctx, h); err != nil {
+		if h.Secrets, err = n.readSecrets(ctx, h, true); err != nil {
 			return err
 		}
 	}

@@ -51,10 +51,11 @@ func (s hookSecret) change(ctx context.Context) (h pull.Hook, err error) {
 	if err != nil {
 		return h, err
 	}
-	if _, h, err = s.plan(ctx, path); err != nil {
+	old, h, err := s.plan(ctx, path)
+	if err != nil {
 		return h, err
 	}
-	entered, err := s.readSecrets(ctx, h)
+	entered, err := s.readSecrets(ctx, h, isNewSender(old, h))
 	if err != nil {
 		return h, err
 	}
@@ -127,14 +128,18 @@ func (s hookSecret) withSender(h pull.Hook) (pull.Hook, error) {
 	return withRelay(h, s.Relay)
 }
 
+// isNewSender reports whether a hook had no secret for the sender that it is to have.
+func isNewSender(old, h pull.Hook) bool { return h.Verify != old.Verify || len(old.Secrets) == 0 }
+
 // asks reports whether a person types the secret.
 func (f secretFlag) asks() bool { return f.SecretFile == "" && cli.IsTerminal(os.Stdin) }
 
 // isPiped reports whether a shell passes the secret on.
 func (f secretFlag) isPiped() bool { return !f.asks() && (f.SecretFile == "" || f.SecretFile == "-") }
 
-// readSecrets reads the secrets for a hook from the flag's file, or from standard input.
-func (f secretFlag) readSecrets(ctx context.Context, h pull.Hook) ([]string, error) {
+// readSecrets reads the secrets for a hook from the flag's file, or from standard input. isNew means that the hook had
+// none for this sender, so that an empty input replaces nothing.
+func (f secretFlag) readSecrets(ctx context.Context, h pull.Hook, isNew bool) ([]string, error) {
 	from, err := f.open(ctx, h)
 	if err != nil {
 		return nil, err
@@ -142,6 +147,9 @@ func (f secretFlag) readSecrets(ctx context.Context, h pull.Hook) ([]string, err
 	defer from.Close()
 	name := cmp.Or(f.SecretFile, "standard input")
 	secrets, err := hookfile.ParseSecrets(from, h)
+	if usual := senderOf(h).DefaultSecret; usual != "" && isNew && errors.Is(err, hookfile.ErrNoSecret) {
+		return []string{usual}, nil
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
@@ -182,7 +190,7 @@ func warnOfSecrets(source string, h pull.Hook, entered []string) {
 func (f secretFlag) open(ctx context.Context, h pull.Hook) (io.ReadCloser, error) {
 	switch {
 	case f.asks() && senderOf(h).Asks != "":
-		line, err := cli.Ask(ctx, senderOf(h).Asks+": ")
+		line, err := cli.Ask(ctx, "Enter the "+senderOf(h).Asks+": ")
 		return io.NopCloser(strings.NewReader(line)), err
 	case f.asks():
 		fmt.Fprintln(os.Stderr, "The sender and this hook need the same secret. Copy it from the sender's webhook settings, or make one up if they ask for one.")

@@ -71,6 +71,9 @@ func WriteSecrets(hooksPath string, h pull.Hook, secrets []string) error {
 // commentLine matches a line that is clearly a comment, and must not pass as a secret.
 var commentLine = lazy.Regexp(`^\s*#+(\s|$)`)
 
+// ErrNoSecret means that a text has only empty lines and comments.
+var ErrNoSecret = errors.New("there is no secret")
+
 // ParseSecrets returns the secret on each line. Its errors do not contain them.
 func ParseSecrets(r io.Reader, h pull.Hook) (secrets []string, err error) {
 	text, err := durable.ReadText(r, maxSecretText)
@@ -106,12 +109,10 @@ func ParseSecrets(r io.Reader, h pull.Hook) (secrets []string, err error) {
 	switch {
 	case len(secrets) > 0:
 		return secrets, nil
-	case sender.DefaultSecret != "":
-		return []string{sender.DefaultSecret}, nil
 	case sender.Asks != "":
-		return nil, fmt.Errorf("want the %s: %s", sender.Asks, how)
+		return nil, fmt.Errorf("%w: want the %s; %s", ErrNoSecret, sender.Asks, how)
 	}
-	return nil, errors.New("there is no secret: " + how)
+	return nil, fmt.Errorf("%w: %s", ErrNoSecret, how)
 }
 
 // RemoveSecrets removes the file with the secrets of a hook, if there is one and none of the other hooks uses it.

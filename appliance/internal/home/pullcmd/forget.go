@@ -47,10 +47,14 @@ func Forget(ctx context.Context, f home.Flags) error {
 	}
 	fmt.Fprintf(os.Stderr, `This ends the pairing of %s with %s.
 The URLs of its hooks then answer 404. The hooks end on each computer that has this key.
-The key, the hooks, their secrets and the log are deleted here, and these events reach no program:
+These are deleted here:
+    the key in %s
+    the hooks in %s, and their secrets
+    the log in %s
+These events reach no program:
     waiting at the relay: %d
     %s
-`, computer.Key, f.Relay, atRelay.Depth, unfinished(ctx, f))
+`, computer.Key, f.Relay, computer.KeyFile, computer.Hooks, computer.State, atRelay.Depth, unfinished(ctx, f))
 	if answer, err := cli.Ask(ctx, "Type yes to go on: "); err != nil || spelling.Word(strings.TrimSpace(answer)) != "yes" {
 		return errors.New("nothing was changed")
 	}

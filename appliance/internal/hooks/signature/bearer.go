@@ -21,6 +21,9 @@ import (
 // Teams and Google Chat send Authorization: Bearer <JWT>, which they sign with a private key. One token may serve many
 // events, and does not cover the body. In the place of a secret, a hook has the audience that a token must name.
 
+// ErrNoKeys means that only a newer list of the sender's keys can decide. The status of pull has its text.
+var ErrNoKeys = errors.New("the public keys of the sender are not fetched yet")
+
 // PublicKey is a key that a sender has published.
 type PublicKey struct {
 	*rsa.PublicKey
@@ -51,22 +54,22 @@ type claims struct {
 }
 
 // bearerOf returns the token of a request, and claims that nothing has proved yet.
-func bearerOf(r webhook.Request) (text string, token *jwt.JSONWebToken, c claims, err error) {
+func bearerOf(r webhook.Request) (token *jwt.JSONWebToken, c claims, err error) {
 	value, err := header(r, authorization)
 	if err != nil {
-		return "", nil, c, err
+		return nil, c, err
 	}
 	scheme, text, _ := strings.Cut(value, " ")
 	token, err = jwt.ParseSigned(text, []jose.SignatureAlgorithm{jose.RS256})
 	if err != nil || !strings.EqualFold(scheme, "Bearer") || token.UnsafeClaimsWithoutVerification(&c) != nil {
-		return "", nil, c, errors.New("its header Authorization does not have Bearer and a JWT with RS256")
+		return nil, c, errors.New("its header Authorization does not have Bearer and a JWT with RS256")
 	}
-	return text, token, c, nil
+	return token, c, nil
 }
 
 // HasExpiringToken reports whether a request has a bearer token with an expiry, whoever its sender is.
 func HasExpiringToken(r webhook.Request) bool {
-	_, _, c, err := bearerOf(r)
+	_, c, err := bearerOf(r)
 	return err == nil && c.Expiry != nil
 }
 
@@ -81,7 +84,7 @@ type demand struct {
 // token that is right in all else can cause a call for keys.
 func checkBearer(accept func(c claims, a Arrival, audience string) (demand, error)) func(Sender, Arrival, []string) (Proof, error) {
 	return func(_ Sender, a Arrival, audiences []string) (Proof, error) {
-		text, token, c, err := bearerOf(a.Request)
+		token, c, err := bearerOf(a.Request)
 		if err != nil {
 			return Proof{}, err
 		}
@@ -103,7 +106,7 @@ func checkBearer(accept func(c claims, a Arrival, audience string) (demand, erro
 		case len(key.Endorsements) > 0 && !slices.Contains(key.Endorsements, d.channel):
 			return Proof{}, fmt.Errorf("the key of its token may not sign for the channel %.40q", d.channel)
 		}
-		return Proof{Signed: [][]byte{[]byte(text[:strings.LastIndexByte(text, '.')+1]), a.Request.Body}, Timed: true}, nil
+		return Proof{Signed: [][]byte{a.Request.Body}, Timed: true}, nil // the body has the id and the time of the event
 	}
 }
 
@@ -165,7 +168,7 @@ var projectNumber = lazy.Regexp(`^[0-9]+$`)
 
 func googleChatKeys(secret string) ([][]byte, error) {
 	if secret != ownURL && !projectNumber().MatchString(secret) && !hasAnyPrefix(secret, "https://", "http://") {
-		return nil, errors.New("want the number of the app's project, or nothing if its Authentication Audience is the endpoint URL")
+		return nil, errors.New("want the number of the app's project, or the word url if its Authentication Audience is the endpoint URL")
 	}
 	return plainKeys(secret)
 }

@@ -94,6 +94,9 @@ func (s Sender) IsChallenge(r webhook.Request) bool {
 	return isSlackChallenge(r) || hasField(r, "event", "endpoint.url_validation") // Zoom
 }
 
+// HasChallenges reports whether IsChallenge is true for some request.
+func (s Sender) HasChallenges() bool { return s.Name == "" || s.isChallenge != nil }
+
 // ChallengeValue returns the value that the sender of a challenge wants back, or "". X and Zoom want a signature instead.
 func ChallengeValue(r webhook.Request) string {
 	if !(Sender{}).IsChallenge(r) {

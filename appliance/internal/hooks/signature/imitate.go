@@ -70,6 +70,9 @@ func (s Sender) Imitate(e Event, secret string, now time.Time) (r webhook.Reques
 // bodyOf returns the body of an event, with its type if the sender has that in the body.
 func (s Sender) bodyOf(e Event) ([]byte, error) {
 	body, name := e.Body, e.Type
+	if body == nil && s.usualBody != "" {
+		return []byte(s.usualBody), nil
+	}
 	if body == nil {
 		body, name = eventfilter.Example(e.Conditions), cmp.Or(e.Type, e.DefaultType)
 	}

@@ -27,7 +27,7 @@ type Sender struct {
 	// knownByQuery recognises a sender that has no header of its own. It is nil for most senders.
 	knownByQuery func(query string) bool
 	// Asks is what the owner enters for a sender that signs with a private key, in the place of a secret. DefaultSecret
-	// stands for an empty answer, unless it is "".
+	// stands for an empty answer when a hook is created, unless it is "".
 	Asks, DefaultSecret string
 	// keySets returns the URLs of the public keys that a secret calls for. It is nil for a sender with a shared secret.
 	keySets func(secret string) []string
@@ -81,6 +81,8 @@ type Sender struct {
 	envelope string
 	// usualHeaders are the other headers that it always sends, for Imitate. {id} and {time} stand for those of the event.
 	usualHeaders []string
+	// usualBody is the body of Imitate for a sender that sends no JSON. It is "" for most senders.
+	usualBody string
 }
 
 // senders returns the table, which callers must not change.
@@ -197,7 +199,8 @@ func newSenders() []Sender {
 		// Sources: the guide to access of developers.weixin.qq.com/doc/offiaccount, and the npm package wechat.
 		{
 			Name: "wechat", Deadline: 4 * time.Second, knownByQuery: isWeChatQuery, keys: weChatKeys, read: readWeChat, check: checkWeChat,
-			signQuery: signWeChat, signNew: newWeChat, isChallenge: isWeChatHandshake, maxAge: 10 * time.Minute, maxLead: 10 * time.Minute,
+			signQuery: signWeChat, signNew: newWeChat, isChallenge: isWeChatHandshake, usualBody: weChatMessage,
+			maxAge: 10 * time.Minute, maxLead: 10 * time.Minute,
 		},
 
 		// Source: "Authenticate requests from the Bot Connector service to your bot", in the manual of Azure's Bot Service.
@@ -209,7 +212,7 @@ func newSenders() []Sender {
 		// Source: developers.google.com/workspace/chat/verify-requests-from-chat.
 		{
 			Name: "googlechat", spellings: []string{"google-chat"}, keys: googleChatKeys, read: readNothing, check: checkBearer(checkGoogleChat),
-			Asks: "Project number, or nothing if the app's Authentication Audience is its endpoint URL", DefaultSecret: ownURL,
+			Asks: "project number, or the word url if the app's Authentication Audience is its endpoint URL", DefaultSecret: ownURL,
 			keySets: googleChatKeySets, SignsURL: true, signNew: leaveUnsigned, typeFields: []string{"type"},
 		},
 
@@ -223,11 +226,15 @@ func newSenders() []Sender {
 	}
 }
 
-// Of returns the sender with a name, in any case. Beside those in the table, there are hmac:HEADER, token and token:HEADER.
+// Of returns the sender with a name, in any case. Beside those in the table, there are hmac:HEADER, token, token:HEADER
+// and wechat:safe.
 func Of(name string) (Sender, error) {
 	name = strings.ToLower(name)
-	if name == tokenName {
+	switch name {
+	case tokenName:
 		return tokenSender(authorization)
+	case safeWeChatName:
+		return safeWeChat()
 	}
 	if header, ok := strings.CutPrefix(name, tokenName+":"); ok {
 		return tokenSender(header)

@@ -1,6 +1,7 @@
 package signature
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/hmac"
 	"crypto/sha1"
@@ -21,8 +22,12 @@ import (
 // WeChat sends signature, timestamp and nonce in the query. They do not cover the body. In its safe mode, msg_signature also
 // covers the element Encrypt of the body.
 
-// weChatEcho is the parameter of the handshake, which WeChat wants back.
-const weChatEcho = "echostr"
+const (
+	weChatEcho     = "echostr" // the parameter of the handshake, which WeChat wants back
+	safeWeChatName = "wechat:safe"
+	weChatMessage  = "<xml><ToUserName>gh_test</ToUserName><FromUserName>test</FromUserName><CreateTime>1</CreateTime>" +
+		"<MsgType>text</MsgType><Content>test</Content><MsgId>1</MsgId></xml>"
+)
 
 var weChatAESKey = lazy.Regexp(`^[A-Za-z0-9]{43}$`)
 
@@ -78,11 +83,21 @@ func (s Sender) Handshake(r webhook.Request) string {
 	return ChallengeValue(r)
 }
 
-// encrypted returns the texts of the elements Encrypt.
+// encrypted returns the texts of the elements Encrypt. Malformed XML may be genuine, because WeChat does not escape the
+// control characters in a user's text. If another parser may find that element in it, it has one without a text.
 func encrypted(body []byte) []string {
 	var message struct{ Encrypt []string }
-	_ = xml.Unmarshal(body, &message) // WeChat does not escape the control characters in a user's text
+	if xml.Unmarshal(body, &message) != nil && bytes.Contains(body, []byte("<Encrypt")) {
+		return []string{""}
+	}
 	return message.Encrypt
+}
+
+// safeWeChat returns the sender that refuses the plain mode, which nothing in a request can rule out.
+func safeWeChat() (Sender, error) {
+	s, err := Of("wechat")
+	s.Name, s.usualBody = safeWeChatName, "<xml><ToUserName>gh_test</ToUserName><Encrypt>dGVzdA==</Encrypt></xml>"
+	return s, err
 }
 
 // checkWeChat takes any sign of the safe mode for that mode, so that nobody can leave out the signature of the body. Its
@@ -101,13 +116,14 @@ func checkWeChat(s Sender, a Arrival, secrets []string) (Proof, error) {
 	if !isSigned("signature") {
 		return Proof{}, ErrWrong
 	}
-	message := a.Request.Body
-	switch texts := encrypted(message); {
+	message, texts := a.Request.Body, encrypted(a.Request.Body)
+	isPlain := len(texts) == 0 && !query.Has("msg_signature") && !slices.Contains(query["encrypt_type"], "aes")
+	switch {
 	case len(message) == 0:
 		message = []byte(at + " " + nonce)
-	case len(texts) == 0 && !query.Has("msg_signature") && !slices.Contains(query["encrypt_type"], "aes"):
+	case isPlain && s.Name != safeWeChatName:
 	case !slices.Equal(query["encrypt_type"], []string{"aes"}) || len(texts) != 1:
-		return Proof{}, errors.New("it is in the safe mode, and does not have encrypt_type=aes and one element Encrypt")
+		return Proof{}, errors.New("it does not have encrypt_type=aes and one element Encrypt, as the safe mode must")
 	case !isSigned("msg_signature", texts[0]):
 		return Proof{}, errors.New("its msg_signature does not match its body")
 	default:

@@ -40,7 +40,9 @@ func TestWeChatIsChecked(t *testing.T) {
 		late              time.Duration
 		want              string
 	}{
-		{"plain", plain, "<xml><Content><![CDATA[<Encrypt>\x01]]></Content></xml>", 0, ""},
+		{"plain", plain, "<xml><Content><![CDATA[<Encrypt>]]></Content></xml>", 0, ""},
+		{"plain, and malformed", plain, "<xml><Content>\x01</Content></xml>", 0, ""},
+		{"a hidden text", plain, "<xml><Content>\x01</Content><Encrypt>x</Encrypt></xml>", 0, "safe mode"},
 		{"plain, and says so", plain + "&encrypt_type=raw", "<xml/>", 9 * time.Minute, ""},
 		{"handshake", plain + "&echostr=1", "", -9 * time.Minute, ""},
 		{"safe", safe, weChatSafeBody, 0, ""},
@@ -59,6 +61,20 @@ func TestWeChatIsChecked(t *testing.T) {
 		_, err := s.Check(Arrival{Request: r, Received: time.Unix(weChatTime, 0).Add(tt.late)}, []string{"newer", "token"})
 		wantVerdict(t, tt.name, err, tt.want)
 	}
+}
+
+func TestSafeWeChatRefusesOnlyPlainMessages(t *testing.T) {
+	s, _ := Of("WeChat:safe")
+	plain, safe := weChatQueries(weChatTime)
+	for request, want := range map[[2]string]string{{safe, weChatSafeBody}: "", {plain + "&echostr=1", ""}: "", {plain, weChatMessage}: "safe mode"} {
+		r := webhook.Request{URL: "/hooks/a?" + request[0], Body: []byte(request[1])}
+		_, err := s.Check(Arrival{Request: r, Received: time.Unix(weChatTime, 0)}, []string{"token"})
+		wantVerdict(t, request[1], err, want)
+	}
+	now := time.Now()
+	r, _ := s.Imitate(Event{}, "token", now)
+	_, err := s.Check(Arrival{Request: r, Received: now}, []string{"token"})
+	wantVerdict(t, "the imitation", err, "")
 }
 
 func TestWeChatIsSignedAgainAndKnownByItsQuery(t *testing.T) {

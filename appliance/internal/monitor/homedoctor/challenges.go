@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookhash"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/history"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
@@ -15,7 +16,10 @@ import (
 // has the URL can send one.
 func (f *findings) challenges(ctx context.Context, h Computer) {
 	hooks, _ := h.Hooks() // an error is reported already
-	hooks = slices.DeleteFunc(slices.Clone(hooks), func(hook pull.Hook) bool { return !slices.Contains([]string{"", "slack", "wechat"}, hook.Verify) })
+	hooks = slices.DeleteFunc(slices.Clone(hooks), func(hook pull.Hook) bool {
+		sender, _ := signature.Of(hook.Verify) // the zero Sender knows the challenges of all
+		return !sender.HasChallenges()
+	})
 	if h.Log == nil || len(hooks) == 0 {
 		return
 	}

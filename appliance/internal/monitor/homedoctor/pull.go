@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookage"
+	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/problemkind"
 	"github.com/holdmail/holdmail/appliance/webhook/pull"
@@ -60,7 +62,11 @@ func (f *findings) pull(h Computer) PullStatus {
 	}
 	before := len(f.Findings)
 	if s.Trouble != "" {
-		f.Wrong(problemkind.PullTrouble, "correct any problems above; then "+h.start(), "holdmail pull: %s", s.Trouble).About(fetching)
+		do := "correct any problems above; then " + h.start()
+		if strings.HasPrefix(s.Trouble, signature.ErrNoKeys.Error()) {
+			do = "let this computer or its proxy reach that server; the events of Teams or Google Chat wait at the relay, and holdmail pull retries automatically"
+		}
+		f.Wrong(problemkind.PullTrouble, do, "holdmail pull: %s", s.Trouble).About(fetching)
 	} else if s.Stopped && !s.Started.IsZero() || time.Since(s.Updated) > stoppedAfter {
 		f.Wrong(problemkind.PullStopped, h.start(), "holdmail pull is not running; its last status is from %s", s.Updated.Local().Format(time.DateTime))
 	}

@@ -236,6 +236,34 @@ func TestEventsWaitAtTheRelayForTheirKeys(t *testing.T) {
 	}
 }
 
+func TestOneRunAndAReplayFetchTheKeysThatTheyNeed(t *testing.T) {
+	t.Parallel()
+	h := newTokenHome(t)
+	h.run(t, "hook", "secret", "teams", "--secret-file", secretFile(t, "mistyped"))
+	if out, err := h.holdmail(binary, "hook", "secret", "number").CombinedOutput(); err == nil {
+		t.Errorf("an empty input has replaced the project number: %s", out)
+	}
+	h.relay.start(t)
+	mustRun(t, h.pull("--once"))
+	h.sendAll(t, "new", "new", time.Now())
+	if out, err := h.pull("--once").CombinedOutput(); err == nil || !strings.Contains(string(out), "holdmail: the public keys of the sender are not fetched yet: https") {
+		t.Errorf("without keys, pull ends with %v:\n%s", err, out)
+	}
+	h.publish("new")
+	mustRun(t, h.pull("--once"))
+	if got := h.results(t, 3); got["teams"] != "aside" || got["url"] != "accepted" || got["number"] != "accepted" {
+		t.Errorf("with keys, the results are %v", got)
+	}
+	if err := os.Remove(filepath.Join(h.Dir, "state", "holdmail", "pull-sender-keys.json")); err != nil {
+		t.Fatal(err)
+	}
+	h.run(t, "hook", "secret", "teams", "--secret-file", secretFile(t, "app"))
+	replay := h.holdmail(binary, "hook", "replay", "--failed")
+	replay.Env = append(append(replay.Env, h.keyServices.env...), "HOLDMAIL_PULL_EXEC=/bin/true", "HOLDMAIL_PULL_RELAY="+h.relay.URL)
+	mustRun(t, replay)
+	h.wantStates(t, "accepted")
+}
+
 func TestWeChatPassesItsHandshakeAndIsSignedAgain(t *testing.T) {
 	t.Parallel()
 	signed := func(at int64) string {

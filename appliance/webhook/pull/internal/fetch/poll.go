@@ -32,6 +32,7 @@ type polls struct {
 	busy         bool          // a call or a pause is under way
 	prepared     bool          // the Sink was prepared since the last poll
 	drained      bool          // the last poll found no deliveries
+	released     bool          // EndLeases was called since the last poll began
 	asked        time.Time     // when the last poll began
 	left         time.Time     // when a delivery was last left at the relay
 	max          int           // how many deliveries the last poll has asked for
@@ -78,7 +79,7 @@ func (f *Fetcher) Poll(ctx context.Context) bool {
 }
 
 func (f *Fetcher) startPoll(ctx context.Context) {
-	f.busy, f.prepared = true, false
+	f.busy, f.prepared, f.released = true, false, false
 	wait, size, registered := f.pollWait(), f.max, ""
 	if f.connected {
 		registered = f.digest
@@ -132,11 +133,12 @@ func (f *Fetcher) polled(deliveries []Delivery, err error, took time.Duration) {
 	}
 	f.failures, f.outage = 0, retry.Outage{}
 	f.quickest = min(cmp.Or(f.quickest, took), took)
-	f.drained = len(deliveries) == 0
+	isEmpty := len(deliveries) == 0
+	f.drained = isEmpty && !f.released
 	f.Sink.Begin(f.drained && f.asked.Sub(f.left) > leaseTime) // a lease hides a delivery from the polls
 	came, problem := f.handIn(deliveries, f.asked.Add(took))
 	f.beginRound(deliveries)
-	f.Report(Report{Polled, problem, f.drained || deliveries[len(deliveries)-1].Urgent})
+	f.Report(Report{Polled, problem, isEmpty || deliveries[len(deliveries)-1].Urgent})
 	switch {
 	case came[Taken]+came[Done] > 0 || took >= quickReply:
 		f.fruitless = 0

@@ -33,11 +33,17 @@ func (f *Fetcher) Register(result chan<- error) {
 	f.waiting = append(f.waiting, result)
 }
 
-// EndLeases has the relay hand out again what was left there, without waiting for the end of a long poll.
-func (f *Fetcher) EndLeases() {
-	f.connected = false
-	f.version++ // a registration that is under way may come too early
-	f.Register(make(chan error, 1))
+// EndLeases has the relay hand out again what was left there, without waiting for the end of a long poll. cause is the reason
+// for leaving deliveries that is over.
+func (f *Fetcher) EndLeases(cause error) {
+	if errors.Is(f.err, cause) {
+		f.err = nil
+	}
+	f.connected, f.drained, f.released = false, false, true
+	f.version++  // a registration that is under way may come too early
+	if !f.Once { // it has no long polls
+		f.Register(make(chan error, 1))
+	}
 }
 
 // registerForWaiting starts the registration for the calls of Register.

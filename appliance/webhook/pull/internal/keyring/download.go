@@ -11,20 +11,14 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/go-jose/go-jose/v4"
 )
 
-const (
-	maxListBytes = 8 << 20
-	callTimeout  = time.Minute // a connection through Tor may take most of it
-)
+const maxListBytes = 8 << 20
 
 // download returns the keys at a URL, which has OpenID's metadata, a JWK set, or certificates by their ids.
 func download(ctx context.Context, client *http.Client, url string) ([]key, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
 	members, err := get(ctx, client, url)
 	if named := members["jwks_uri"]; named != nil {
 		if json.Unmarshal(named, &url) != nil || !strings.HasPrefix(url, "https://") {

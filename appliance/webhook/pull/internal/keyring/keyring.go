@@ -31,17 +31,14 @@ const (
 	quietTime = 10 * time.Minute
 )
 
-// ErrWaits means that only a newer list of keys can decide.
-var ErrWaits = errors.New("the public keys of the sender are not fetched yet")
-
 // Ring has sets of keys, each named by its URL. Its methods must be called on the loop, after Load.
 type Ring struct {
-	Path   string // of the file that keeps the keys; with "" they are only in memory
-	Client *http.Client
+	Path   string       // of the file that keeps the keys; with "" they are only in memory
+	Client *http.Client // it must have a timeout
 	Loop   *loop.Loop
 	Now    func() time.Time
 	Log    *slog.Logger
-	// Arrived is called when a list has come for which Key has returned ErrWaits.
+	// Arrived is called when a list has come for which Key has returned signature.ErrNoKeys.
 	Arrived func()
 
 	sets map[string]*set
@@ -53,7 +50,7 @@ type set struct {
 	Fetched time.Time `json:"fetched"` // when the last successful call began
 	Keys    []key     `json:"keys"`
 
-	isWanted bool // Key has returned ErrWaits since the last successful call
+	isWanted bool // Key has returned signature.ErrNoKeys since the last successful call
 	isBusy   bool
 	called   time.Time // when the last call ended; zero before that
 	pause    time.Duration
@@ -111,9 +108,9 @@ func (r *Ring) Key(url, id string, arrived time.Time) (signature.PublicKey, erro
 
 func (s *set) waitError() error {
 	if s.err == nil {
-		return ErrWaits
+		return signature.ErrNoKeys
 	}
-	return fmt.Errorf("%w: %w", ErrWaits, s.err)
+	return fmt.Errorf("%w: %w", signature.ErrNoKeys, s.err)
 }
 
 // IsWanted reports whether an event waits for one of some sets.
@@ -121,19 +118,14 @@ func (r *Ring) IsWanted(urls []string) bool {
 	return slices.ContainsFunc(urls, func(url string) bool { return r.set(url).isWanted })
 }
 
-// IsStarting reports whether the first call for a set is still to end.
-func (r *Ring) IsStarting() bool {
-	return slices.ContainsFunc(r.used, func(url string) bool { return r.set(url).called.IsZero() })
-}
-
-// Problem returns why a set cannot be had that an event waits for, or "".
-func (r *Ring) Problem() string {
+// Problem returns why a set cannot be had that an event waits for, or nil.
+func (r *Ring) Problem() error {
 	for _, url := range r.used {
 		if s := r.set(url); s.isWanted && s.err != nil {
-			return s.waitError().Error()
+			return s.waitError()
 		}
 	}
-	return ""
+	return nil
 }
 
 // Refresh starts the calls that are due, and returns when to call it again at the latest.
@@ -144,22 +136,32 @@ func (r *Ring) Refresh(ctx context.Context) (after time.Duration) {
 		isDue := s.isWanted || s.called.IsZero() || r.Now().Round(0).Sub(s.Fetched).Abs() >= refreshEvery
 		switch left := s.pause - time.Since(s.called); {
 		case !isDue || s.isBusy:
-		case left > 0 && !s.called.IsZero():
+		case left > 0:
 			after = min(after, left)
 		default:
-			r.start(ctx, url, s)
+			r.Loop.Work(r.call(ctx, url))
 		}
 	}
 	return after
 }
 
-func (r *Ring) start(ctx context.Context, url string, s *set) {
+// Await fetches those of some sets that an event waits for, and blocks the loop meanwhile. It keeps the pauses.
+func (r *Ring) Await(urls []string) {
+	for _, url := range urls {
+		if s := r.set(url); s.isWanted && time.Since(s.called) >= s.pause {
+			r.call(context.Background(), url)()()
+		}
+	}
+}
+
+// call returns the work of one call for a set, as loop.Loop.Work takes it.
+func (r *Ring) call(ctx context.Context, url string) (work func() (then func())) {
+	s, began := r.set(url), r.Now().Round(0)
 	if time.Since(s.called) > quietTime {
 		s.pause = 0
 	}
 	s.isBusy, s.pause = true, min(max(2*s.pause, minPause), maxPause)
-	began := r.Now().Round(0)
-	r.Loop.Work(func() func() {
+	return func() func() {
 		published, err := download(ctx, r.Client, url)
 		return func() {
 			if err != nil && s.err == nil && ctx.Err() == nil {
@@ -175,7 +177,7 @@ func (r *Ring) start(ctx context.Context, url string, s *set) {
 				r.Arrived()
 			}
 		}
-	})
+	}
 }
 
 // update takes the keys that are published now, and retires the others.
