@@ -143,7 +143,7 @@ func withRelay(h pull.Hook, relay string) (pull.Hook, error) {
 
 func signsURL(h pull.Hook) bool { return senderOf(h).SignsURL }
 
-// senderOf returns the zero Sender for a hook that names none.
+// senderOf returns the zero Sender for a hook without verify=.
 func senderOf(h pull.Hook) signature.Sender {
 	sender, _ := signature.Of(h.Verify)
 	return sender

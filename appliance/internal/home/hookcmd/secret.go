@@ -137,8 +137,8 @@ func (f secretFlag) asks() bool { return f.SecretFile == "" && cli.IsTerminal(os
 // isPiped reports whether a shell passes the secret on.
 func (f secretFlag) isPiped() bool { return !f.asks() && (f.SecretFile == "" || f.SecretFile == "-") }
 
-// readSecrets reads the secrets for a hook from the flag's file, or from standard input. isNew means that the hook had
-// none for this sender, so that an empty input replaces nothing.
+// readSecrets reads the secrets for a hook from the flag's file, or from standard input. isNew means that these are its
+// first for this sender, so that an empty input may stand for the default.
 func (f secretFlag) readSecrets(ctx context.Context, h pull.Hook, isNew bool) ([]string, error) {
 	from, err := f.open(ctx, h)
 	if err != nil {

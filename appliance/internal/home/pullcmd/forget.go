@@ -23,7 +23,7 @@ import (
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
-// Forget ends the pairing of this computer, after a question. It deletes nothing until the relay has ended the hooks.
+// Forget ends the pairing of this computer, after a question. It deletes the files only after the relay has ended the hooks.
 func Forget(ctx context.Context, f home.Flags) error {
 	switch {
 	case !cli.IsTerminal(os.Stdin):

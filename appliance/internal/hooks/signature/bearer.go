@@ -30,7 +30,7 @@ type PublicKey struct {
 	Endorsements []string // the channels of a bot for which it may sign; empty means all
 }
 
-// UsesPublicKeys reports whether the sender signs with a private key, so that nobody can sign anew.
+// UsesPublicKeys reports whether the sender signs with a private key, so that pull cannot sign anew.
 func (s Sender) UsesPublicKeys() bool { return s.keySets != nil }
 
 // KeySets returns the URLs of the public keys that Check may ask for.
@@ -53,7 +53,7 @@ type claims struct {
 	OldServiceURL string `json:"serviceUrl"`
 }
 
-// bearerOf returns the token of a request, and claims that nothing has proved yet.
+// bearerOf returns the token of a request, and its unverified claims.
 func bearerOf(r webhook.Request) (token *jwt.JSONWebToken, c claims, err error) {
 	value, err := header(r, authorization)
 	if err != nil {

@@ -24,18 +24,18 @@ type Sender struct {
 	Deadline time.Duration
 	// knownBy is a header that only this sender has. A sender with a Deadline needs one, or knownByQuery.
 	knownBy string
-	// knownByQuery recognises a sender that has no header of its own. It is nil for most senders.
+	// knownByQuery recognises a sender without a header of its own. It is nil for most senders.
 	knownByQuery func(query string) bool
 	// Asks is what the owner enters for a sender that signs with a private key, in the place of a secret. DefaultSecret
 	// stands for an empty answer when a hook is created, unless it is "".
 	Asks, DefaultSecret string
 	// keySets returns the URLs of the public keys that a secret calls for. It is nil for a sender with a shared secret.
 	keySets func(secret string) []string
-	// check takes the place of Check for a sender whose signature is not an HMAC in one form. It is nil for most senders.
+	// check takes the place of Check for a sender that signs in another way than with an HMAC in one form. It is nil for most senders.
 	check func(s Sender, a Arrival, secrets []string) (Proof, error)
 	// maxAge and maxLead are how far the signed time may be before and after the arrival. 0 means Tolerance.
 	maxAge, maxLead time.Duration
-	// HasTimeInBody means that the time of the event counts as that of the signature, so that nobody can renew it.
+	// HasTimeInBody means that the time of the event counts as that of the signature, which therefore cannot be renewed.
 	HasTimeInBody bool
 	// SignsURL means that the signature covers the URL of the hook.
 	SignsURL bool
@@ -47,7 +47,7 @@ type Sender struct {
 	// sign returns the headers with a new signature for a request that has passed Check. It gets at least one key. It is
 	// nil if the old signature stays.
 	sign func(r webhook.Request, keys [][]byte, url string, now time.Time) [][2]string
-	// signQuery is like sign for a sender whose signature is in the query, and returns the whole query.
+	// signQuery is like sign for a sender that signs in the query, and returns the whole query.
 	signQuery func(r webhook.Request, secret string, now time.Time) string
 	// signNew signs a request that has no signature yet, for Imitate.
 	signNew firstSigner
@@ -188,7 +188,7 @@ func newSenders() []Sender {
 			},
 		},
 
-		// A request has any number of events, each with its own type and time. The test of a URL is signed, and has none.
+		// A request has any number of events, each with its own type and time. The test of a URL is signed, and has an empty list.
 		// Sources: developers.line.biz/en/docs/messaging-api/receiving-messages, and the npm package @line/bot-sdk.
 		{
 			Name: "line", keys: plainKeys, read: readLINE, signNew: newBase64(lineHeader), HasTimeInBody: true, maxAge: time.Hour,

@@ -93,7 +93,7 @@ func encrypted(body []byte) []string {
 	return message.Encrypt
 }
 
-// safeWeChat returns the sender that refuses the plain mode, which nothing in a request can rule out.
+// safeWeChat returns the sender that refuses the plain mode. A request cannot show which mode its account uses.
 func safeWeChat() (Sender, error) {
 	s, err := Of("wechat")
 	s.Name, s.usualBody = safeWeChatName, "<xml><ToUserName>gh_test</ToUserName><Encrypt>dGVzdA==</Encrypt></xml>"

@@ -56,7 +56,7 @@ func get(ctx context.Context, client *http.Client, url string) (members map[stri
 	return members, nil
 }
 
-// webKeys returns the RSA keys in a list of JWKs. It leaves out their certificates, whose flaws would make go-jose refuse a key.
+// webKeys returns the RSA keys in a list of JWKs. It leaves out their certificates, because go-jose refuses a key with a flawed one.
 func webKeys(list jsontext.Value) (keys []key) {
 	var all []struct {
 		ID           string   `json:"kid"`
