@@ -68,7 +68,7 @@ func (in *inspector) verify(h Hook, r webhook.Request, path string, received tim
 		}
 	}
 	a := signature.Arrival{Request: r, Received: received, Below: identity.WithQuery(path, r), URLs: []string{h.URL(in.base)}}
-	a.Key = func(set, id string) (signature.PublicKey, error) { return in.keys.Key(set, id, received) }
+	a.VerifyToken = func(set, token string) ([]string, error) { return in.keys.Verify(set, token, received) }
 	if h.Relay != "" {
 		a.URLs = append(a.URLs, h.URL(h.Relay))
 	}

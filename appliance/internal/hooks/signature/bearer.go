@@ -2,7 +2,7 @@ package signature
 
 import (
 	"cmp"
-	"crypto/rsa"
+	"encoding/base64"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
 	"errors"
@@ -10,9 +10,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/go-jose/go-jose/v4"
-	"github.com/go-jose/go-jose/v4/jwt"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/webhook"
@@ -23,12 +20,6 @@ import (
 
 // ErrNoKeys means that only a newer list of the sender's keys can decide. The status of pull has its text.
 var ErrNoKeys = errors.New("the public keys of the sender are not fetched yet")
-
-// PublicKey is a key that a sender has published.
-type PublicKey struct {
-	*rsa.PublicKey
-	Endorsements []string // the channels of a bot for which it may sign; empty means all
-}
 
 // UsesPublicKeys reports whether the sender signs with a private key, so that pull cannot sign anew.
 func (s Sender) UsesPublicKeys() bool { return s.keySets != nil }
@@ -44,33 +35,51 @@ func (s Sender) KeySets(secrets []string) (urls []string) {
 	return urls
 }
 
-// claims are the members of a token that some sender's check needs.
+// claims are the members of a token that some sender's check needs. This package reads them itself, because the relay
+// imports it, and must not have the ciphers of go-jose.
 type claims struct {
-	jwt.Claims
-	Email         string `json:"email"`
-	EmailVerified bool   `json:"email_verified"`
-	ServiceURL    string `json:"serviceurl"`
-	OldServiceURL string `json:"serviceUrl"`
+	Issuer        string   `json:"iss"`
+	Audience      audience `json:"aud"`
+	Expiry        float64  `json:"exp"` // the times are in Unix seconds
+	NotBefore     float64  `json:"nbf"`
+	IssuedAt      float64  `json:"iat"`
+	Email         string   `json:"email"`
+	EmailVerified bool     `json:"email_verified"`
+	ServiceURL    string   `json:"serviceurl"`
+	OldServiceURL string   `json:"serviceUrl"`
+}
+
+// audience is a text or a list in JSON.
+type audience []string
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (a *audience) UnmarshalJSON(text []byte) error {
+	if text[0] == '[' {
+		return json.Unmarshal(text, (*[]string)(a))
+	}
+	*a = audience{""}
+	return json.Unmarshal(text, &(*a)[0])
 }
 
 // bearerOf returns the token of a request, and its unverified claims.
-func bearerOf(r webhook.Request) (token *jwt.JSONWebToken, c claims, err error) {
+func bearerOf(r webhook.Request) (token string, c claims, err error) {
 	value, err := header(r, authorization)
 	if err != nil {
-		return nil, c, err
+		return "", c, err
 	}
-	scheme, text, _ := strings.Cut(value, " ")
-	token, err = jwt.ParseSigned(text, []jose.SignatureAlgorithm{jose.RS256})
-	if err != nil || !strings.EqualFold(scheme, "Bearer") || token.UnsafeClaimsWithoutVerification(&c) != nil {
-		return nil, c, errors.New("its header Authorization does not have Bearer and a JWT with RS256")
+	scheme, token, _ := strings.Cut(value, " ")
+	if parts := strings.SplitN(token, ".", 4); len(parts) == 3 && strings.EqualFold(scheme, "Bearer") {
+		if payload, err := base64.RawURLEncoding.DecodeString(parts[1]); err == nil && json.Unmarshal(payload, &c) == nil {
+			return token, c, nil
+		}
 	}
-	return token, c, nil
+	return "", c, errors.New("its header Authorization does not have Bearer and a JWT")
 }
 
 // HasExpiringToken reports whether a request has a bearer token with an expiry, whoever its sender is.
 func HasExpiringToken(r webhook.Request) bool {
 	_, c, err := bearerOf(r)
-	return err == nil && c.Expiry != nil
+	return err == nil && c.Expiry > 0
 }
 
 // demand is what the claims of a token leave to check.
@@ -97,13 +106,11 @@ func checkBearer(accept func(c claims, a Arrival, audience string) (demand, erro
 		if err := cmp.Or(err, c.checkTime(a.Received, d.grace)); err != nil {
 			return Proof{}, err
 		}
-		key, err := a.Key(d.keySet, token.Headers[0].KeyID)
+		endorsed, err := a.VerifyToken(d.keySet, token)
 		switch {
 		case err != nil:
 			return Proof{}, err
-		case token.Claims(key.PublicKey) != nil:
-			return Proof{}, errors.New("the signature of its token does not match the sender's key")
-		case len(key.Endorsements) > 0 && !slices.Contains(key.Endorsements, d.channel):
+		case len(endorsed) > 0 && !slices.Contains(endorsed, d.channel):
 			return Proof{}, fmt.Errorf("the key of its token may not sign for the channel %.40q", d.channel)
 		}
 		return Proof{Signed: [][]byte{a.Request.Body}, Timed: true}, nil // the body has the id and the time of the event
@@ -111,12 +118,13 @@ func checkBearer(accept func(c claims, a Arrival, audience string) (demand, erro
 }
 
 func (c claims) checkTime(received time.Time, grace time.Duration) error {
-	switch latest := received.Add(Tolerance); {
-	case c.Expiry == nil:
+	switch arrival := float64(received.Unix()); {
+	case c.Expiry <= 0:
 		return errors.New("its token never expires")
-	case received.After(c.Expiry.Time().Add(grace)):
-		return fmt.Errorf("its token had expired %v before the relay received it: it is a replay, or a clock was wrong then", received.Sub(c.Expiry.Time()).Round(time.Second))
-	case c.NotBefore.Time().After(latest), c.IssuedAt.Time().After(latest):
+	case arrival > c.Expiry+grace.Seconds():
+		late := time.Duration(arrival-c.Expiry) * time.Second
+		return fmt.Errorf("its token had expired %v before the relay received it: it is a replay, or a clock was wrong then", late)
+	case max(c.NotBefore, c.IssuedAt) > arrival+Tolerance.Seconds():
 		return errors.New("its token was not valid yet when the relay received it: a clock was wrong then")
 	}
 	return nil
@@ -184,15 +192,15 @@ func googleChatKeySets(audience string) []string {
 // project's Workspace add-on for the URL of the hook.
 func checkGoogleChat(c claims, a Arrival, audience string) (demand, error) {
 	const grace = time.Minute
-	isForURL := slices.ContainsFunc(a.URLs, func(hook string) bool { return c.Audience.Contains(hook + a.Below) })
+	isForURL := slices.ContainsFunc(a.URLs, func(hook string) bool { return slices.Contains(c.Audience, hook+a.Below) })
 	account := googleChat // any Google account can get a token for any audience
 	if projectNumber().MatchString(audience) {
 		account = "service-" + audience + "@gcp-sa-gsuiteaddons.iam.gserviceaccount.com"
 	} else if audience != ownURL {
-		isForURL = c.Audience.Contains(audience)
+		isForURL = slices.Contains(c.Audience, audience)
 	}
 	switch isNumber := account != googleChat; {
-	case c.Issuer == googleChat && isNumber && c.Audience.Contains(audience):
+	case c.Issuer == googleChat && isNumber && slices.Contains(c.Audience, audience):
 		return demand{keySet: googleChatKeySet, grace: grace}, nil
 	case c.Issuer == googleChat:
 		return demand{}, errors.New("its token is for a project number that the hook does not have: enter your app's with holdmail hook secret")

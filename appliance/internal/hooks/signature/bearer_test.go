@@ -2,15 +2,12 @@ package signature
 
 import (
 	"cmp"
-	"crypto/rand"
-	"crypto/rsa"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/go-jose/go-jose/v4"
 
 	"github.com/holdmail/holdmail/appliance/webhook"
 )
@@ -23,10 +20,6 @@ func TestTokensAreChecked(t *testing.T) {
 		forURL   = `{"iss":"https://accounts.google.com","aud":"` + hook + `","email":"` + googleChat + `","email_verified":true,"iat":1000,"exp":4600}`
 		forApp   = `{"iss":"` + googleChat + `","aud":"123","iat":1000,"exp":4600}`
 	)
-	private, err := rsa.GenerateKey(rand.Reader, 2048)
-	if err != nil {
-		t.Fatal(err)
-	}
 	with := func(claims, old, new string) string { return strings.Replace(claims, old, new, 1) }
 	ofAddOn := with(forURL, googleChat, "service-123@gcp-sa-gsuiteaddons.iam.gserviceaccount.com")
 	for _, tt := range []struct {
@@ -40,6 +33,8 @@ func TestTokensAreChecked(t *testing.T) {
 		{"teams", "app", ofTeams, activity, 5000, teamsKeySet, "had expired"},
 		{"teams", "app", ofTeams, activity, 300, teamsKeySet, "not valid yet"},
 		{"teams", "app", with(ofTeams, "exp", "other"), activity, 0, teamsKeySet, "never expires"},
+		{"teams", "app", with(ofTeams, `"app"`, `["other","app"]`), activity, 0, teamsKeySet, ""},
+		{"teams", "app", with(ofTeams, "}", `,"aud":"other"}`), activity, 0, teamsKeySet, "Bearer and a JWT"},
 		{"teams", "other", ofTeams, activity, 0, teamsKeySet, "another App ID"},
 		{"teams", "app", with(ofTeams, "api.", ""), activity, 0, teamsKeySet, "another issuer"},
 		{"teams", "app", ofTeams, with(activity, "smba", "evil"), 0, teamsKeySet, "serviceUrl"},
@@ -63,45 +58,16 @@ func TestTokensAreChecked(t *testing.T) {
 		{"googlechat", "123", forApp, "{}", 0, googleKeySet, "no such key"},
 	} {
 		s, _ := Of(tt.sender)
-		check := func(token string) error {
-			a := Arrival{Received: time.Unix(cmp.Or(tt.at, 1000), 0), URLs: []string{hook}}
-			a.Request = webhook.Request{Headers: [][2]string{{"Authorization", "Bearer " + token}}, Body: []byte(tt.body)}
-			a.Key = func(set, id string) (key PublicKey, err error) {
-				if set != tt.set || id != "k" {
-					return key, errors.New("no such key")
-				}
-				if key.PublicKey = &private.PublicKey; set == teamsKeySet {
-					key.Endorsements = []string{"webchat", "msteams"}
-				}
-				return key, nil
+		token := "head." + base64.RawURLEncoding.EncodeToString([]byte(tt.claims)) + ".signature"
+		a := Arrival{Received: time.Unix(cmp.Or(tt.at, 1000), 0), URLs: []string{hook}}
+		a.Request = webhook.Request{Headers: [][2]string{{"Authorization", "Bearer " + token}}, Body: []byte(tt.body)}
+		a.VerifyToken = func(set, got string) ([]string, error) {
+			if set != tt.set || got != token {
+				return nil, errors.New("no such key")
 			}
-			_, err := s.Check(a, []string{tt.audience})
-			return err
+			return map[string][]string{teamsKeySet: {"webchat", "msteams"}}[set], nil
 		}
-		name, token := fmt.Sprint(tt), signedToken(t, jose.RS256, private, tt.claims)
-		wantVerdict(t, name, check(token), tt.want)
-		if tt.want == "" {
-			other := signedToken(t, jose.RS256, private, "{}")
-			forged := token[:strings.LastIndex(token, ".")] + other[strings.LastIndex(other, "."):]
-			wantVerdict(t, name, check(forged), "does not match the sender's key")
-			wantVerdict(t, name, check(signedToken(t, jose.HS256, private.N.Bytes(), tt.claims)), "JWT with RS256")
-		}
+		_, err := s.Check(a, []string{tt.audience})
+		wantVerdict(t, fmt.Sprint(tt), err, tt.want)
 	}
-}
-
-func signedToken[Key *rsa.PrivateKey | []byte](t *testing.T, algorithm jose.SignatureAlgorithm, key Key, claims string) string {
-	t.Helper()
-	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: algorithm, Key: key}, new(jose.SignerOptions).WithHeader("kid", "k"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	signed, err := signer.Sign([]byte(claims))
-	if err != nil {
-		t.Fatal(err)
-	}
-	token, err := signed.CompactSerialize()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return token
 }

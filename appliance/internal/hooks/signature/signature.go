@@ -58,8 +58,9 @@ type Arrival struct {
 	Received time.Time
 	URLs     []string // the URLs of its hook, without a path below it and without a query
 	Below    string   // what followed the URL of the hook
-	// Key returns a key of a set in KeySets, if it counts at the time of arrival. Check passes its error on.
-	Key func(set, id string) (PublicKey, error)
+	// VerifyToken checks the signature of a JWT with a key of a set in KeySets, as of the time of arrival. It returns the
+	// channels of a bot for which that key may sign; empty means all. Check passes its error on.
+	VerifyToken func(set, token string) (endorsed []string, err error)
 }
 
 // Check returns an error unless one of the secrets has signed a request when it arrived, or is its token.

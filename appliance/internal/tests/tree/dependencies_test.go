@@ -22,7 +22,7 @@ func importers() map[string][]string {
 		"github.com/coder/websocket":                {"appliance/internal/relay/openpayload/live"},
 		"github.com/coreos/go-systemd/v22":          {"systemd"},
 		"github.com/decred/dcrd/dcrec/secp256k1/v4": {"appliance/did", "appliance/internal/relay/auth", "appliance/client/identity", "appliance/internal/wallet/didcrypt"},
-		"github.com/go-jose/go-jose/v4":             {"appliance/internal/hooks/signature", "appliance/webhook/pull/internal/keyring", "appliance/internal/wallet/didcrypt", "appliance/internal/wallet/wallettest"},
+		"github.com/go-jose/go-jose/v4":             {"appliance/webhook/pull/internal/keyring", "appliance/internal/wallet/didcrypt", "appliance/internal/wallet/wallettest"},
 		"github.com/gomodule/redigo":                {"storage/redis", "storage/redis/redistest"},
 		"github.com/hanwen/go-fuse/v2":              {"appliance/internal/tests/e2e/internal/faultdisk"},
 		"github.com/hashicorp/golang-lru/v2":        {"appliance/internal/network/resolve", "appliance/internal/relay/api/admission", "appliance/internal/relay/mailbox", "appliance/internal/relay/dispatch"},

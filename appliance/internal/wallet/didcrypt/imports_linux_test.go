@@ -28,8 +28,12 @@ func goList(t *testing.T, format string, packages ...string) (lines [][]string) 
 // The relay is all that is outside cmd.
 func TestRelayCannotOpenEnvelopes(t *testing.T) {
 	for _, line := range goList(t, `{{.ImportPath}} {{join .Deps " "}}`, module+"...") {
+		// A home computer checks the tokens of senders with go-jose.
+		isAtHome := slices.ContainsFunc([]string{"appliance/webhook/pull", "appliance/internal/home", "appliance/internal/monitor/history", "appliance/internal/monitor/homedoctor"},
+			func(room string) bool { return strings.HasPrefix(line[0], module+room) })
 		opens := slices.ContainsFunc(line[1:], func(p string) bool {
-			return p == module+"appliance/internal/wallet/didcrypt" || strings.HasPrefix(p, "github.com/go-jose/")
+			isJOSE := strings.HasPrefix(p, "github.com/go-jose/") && !isAtHome
+			return isJOSE || p == module+"appliance/internal/wallet/didcrypt"
 		})
 		// The commands of an operator use the wallet, for example to check a link.
 		isCommand := slices.ContainsFunc([]string{"cmd/", "appliance/command", "appliance/internal/wallet", "appliance/internal/operator/"},

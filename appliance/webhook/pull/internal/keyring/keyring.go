@@ -1,6 +1,6 @@
 // Package keyring keeps the public keys that senders publish, also after they have withdrawn one, and fetches them anew.
 //
-// It checks no signature, and never asks a relay, which could then forge events.
+// It checks the signature of a token, and not its claims. It never asks a relay, which could then forge events.
 package keyring
 
 import (
@@ -15,6 +15,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"github.com/go-jose/go-jose/v4"
 
 	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/webhook/pull/internal/loop"
@@ -38,7 +40,7 @@ type Ring struct {
 	Loop   *loop.Loop
 	Now    func() time.Time
 	Log    *slog.Logger
-	// Arrived is called when a list has come for which Key has returned signature.ErrNoKeys.
+	// Arrived is called when a list has come for which Verify has returned signature.ErrNoKeys.
 	Arrived func()
 
 	sets map[string]*set
@@ -50,7 +52,7 @@ type set struct {
 	Fetched time.Time `json:"fetched"` // when the last successful call began
 	Keys    []key     `json:"keys"`
 
-	isWanted bool // Key has returned signature.ErrNoKeys since the last successful call
+	isWanted bool // Verify has returned signature.ErrNoKeys since the last successful call
 	isBusy   bool
 	called   time.Time // when the last call ended; zero before that
 	pause    time.Duration
@@ -87,23 +89,40 @@ func (r *Ring) set(url string) *set {
 	return r.sets[url]
 }
 
-// Key returns a key for an event that has arrived at the relay at a time. It calls a key unknown only if a later list lacks it.
-func (r *Ring) Key(url, id string, arrived time.Time) (signature.PublicKey, error) {
+// Verify checks the signature of a token that has arrived at the relay at a time, and returns the endorsements of its key.
+func (r *Ring) Verify(url, token string, arrived time.Time) (endorsements []string, err error) {
+	signed, err := jose.ParseSignedCompact(token, []jose.SignatureAlgorithm{jose.RS256})
+	if err != nil {
+		return nil, errors.New("its token is not signed with RS256")
+	}
+	k, err := r.key(url, signed.Signatures[0].Protected.KeyID, arrived)
+	if err != nil {
+		return nil, err
+	}
+	public, err := x509.ParsePKCS1PublicKey(k.Public)
+	if err == nil {
+		_, err = signed.Verify(public)
+	}
+	if err != nil {
+		return nil, errors.New("the signature of its token does not match the sender's key")
+	}
+	return k.Endorsements, nil
+}
+
+// key calls a key unknown only if a list from after the arrival lacks it.
+func (r *Ring) key(url, id string, arrived time.Time) (key, error) {
 	s := r.set(url)
 	i := slices.IndexFunc(s.Keys, func(k key) bool { return k.ID == id })
 	switch {
 	case i < 0 && s.Fetched.After(arrived):
-		return signature.PublicKey{}, fmt.Errorf("its token names an unknown key, %.60q: it is forged, or the sender has published that key only while pull did not run", id)
+		return key{}, fmt.Errorf("its token names an unknown key, %.60q: it is forged, or the sender has published that key only while pull did not run", id)
 	case i < 0, arrived.Sub(s.Fetched) > maxListAge:
 		s.isWanted = true
-		return signature.PublicKey{}, s.waitError()
+		return key{}, s.waitError()
+	case !s.Keys[i].Retired.IsZero() && arrived.After(s.Keys[i].Retired):
+		return key{}, fmt.Errorf("its token names the key %.60q, which the sender had withdrawn before", id)
 	}
-	k := s.Keys[i]
-	if !k.Retired.IsZero() && arrived.After(k.Retired) {
-		return signature.PublicKey{}, fmt.Errorf("its token names the key %.60q, which the sender had withdrawn before", id)
-	}
-	public, err := x509.ParsePKCS1PublicKey(k.Public)
-	return signature.PublicKey{PublicKey: public, Endorsements: k.Endorsements}, err
+	return s.Keys[i], nil
 }
 
 func (s *set) waitError() error {

@@ -1,6 +1,7 @@
 package keyring
 
 import (
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -42,10 +43,10 @@ func newRing(path string, s *server) *Ring {
 // ask returns the verdict on a key, after the call that it may cause.
 func (r *Ring) ask(id string, arrived time.Time) error {
 	time.Sleep(time.Millisecond)
-	if _, err := r.Key(setURL, id, arrived); errors.Is(err, signature.ErrNoKeys) {
+	if _, err := r.key(setURL, id, arrived); errors.Is(err, signature.ErrNoKeys) {
 		r.Await([]string{setURL})
 	}
-	_, err := r.Key(setURL, id, arrived)
+	_, err := r.key(setURL, id, arrived)
 	return err
 }
 
@@ -95,4 +96,14 @@ func TestAWithdrawnKeyIsKeptForEarlierEvents(t *testing.T) {
 			want("b", time.Now(), "<nil>")
 		}
 	})
+}
+
+func TestOnlyRS256Passes(t *testing.T) {
+	r := newRing("", &server{body: listOf("a")})
+	for _, algorithm := range []string{"none", "HS256", "PS256"} {
+		token := base64.RawURLEncoding.EncodeToString(fmt.Appendf(nil, `{"alg":%q,"kid":"a"}`, algorithm)) + ".e30.c2ln"
+		if _, err := r.Verify(setURL, token, time.Now()); !strings.Contains(fmt.Sprint(err), "not signed with RS256") {
+			t.Errorf("%s: %v", algorithm, err)
+		}
+	}
 }
