@@ -105,14 +105,14 @@ func TestBadCopiesHoldUpNoOthers(t *testing.T) {
 				o.answer(answer, "bad", "ill")
 				o.mail(week, "bad", "ill", "one", "two", "six")
 				o.pass(3 * time.Minute)
-				o.wantAt("a", "one", "two", "six")
+				o.wantInAnyOrder("a", "one", "two", "six")
 				o.restart()
 				o.mail(week, "ten")
 				o.pass(15 * time.Second)
-				o.wantAt("a", "one", "two", "six", "ten")
+				o.wantInAnyOrder("a", "one", "two", "six", "ten")
 				o.answer(0, "ill")
 				o.pass(3 * time.Minute)
-				o.wantAt("a", "one", "two", "six", "ten", "ill")
+				o.wantInAnyOrder("a", "one", "two", "six", "ten", "ill")
 			})
 		}
 	}
@@ -369,6 +369,14 @@ func (o *outage) wantAt(host string, bodies ...string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	wantBodies(o, host, o.taken[host], bodies...)
+}
+
+// wantInAnyOrder is like wantAt for mail behind envelopes that fail, where a probe may overtake older mail.
+func (o *outage) wantInAnyOrder(host string, bodies ...string) {
+	o.Helper()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	wantBodies(o, host, slices.Sorted(slices.Values(o.taken[host])), slices.Sorted(slices.Values(bodies))...)
 }
 
 func (o *outage) wantRequests(most int) {
