@@ -43,7 +43,7 @@ func TestSetupWritesOnlyAServiceThatCanStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantSetup("holdmail pair")
-	if err := (Pair{}).Run(); err != nil {
+	if err := (Pair{}).Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	wantSetup("holdmail hook new")
