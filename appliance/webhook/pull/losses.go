@@ -48,7 +48,9 @@ func (r *Relay) Losses(ctx context.Context, hooks []Hook) (RelayStatus, Losses, 
 		MaxItems   int64           `json:"maxItems"` // only Conch's format has it
 	}
 	err := r.call(ctx, call{method: http.MethodGet, path: "/relay/v1/status", read: decode(&answer)})
-	if isConch := errors.Is(err, ErrToken) && r.isConch(ctx); isConch || answer.MaxItems > 0 {
+	hasConchsFormat := answer.MaxItems > 0
+	isRefusedByConch := errors.Is(err, ErrToken) && r.isConch(ctx)
+	if hasConchsFormat || isRefusedByConch {
 		return RelayStatus{}, Losses{}, errConch
 	}
 	if err != nil {

@@ -73,7 +73,8 @@ func (r *Ring) Load() {
 	if err == nil {
 		err = json.Unmarshal(content, &r.sets)
 	}
-	if isDamaged := err != nil && !errors.Is(err, fs.ErrNotExist); isDamaged || r.sets == nil {
+	isUnreadable := err != nil && !errors.Is(err, fs.ErrNotExist)
+	if isUnreadable || r.sets == nil {
 		r.Log.Warn("the kept public keys of senders cannot be read, and are fetched again", "file", r.Path, "cause", err)
 		r.sets = map[string]*set{}
 	}
