@@ -431,6 +431,9 @@ default_folder() {
 	fi
 }
 
+# is_default also knows the place where an upgrade may have left the default folder.
+is_default() { [ "$1" = "$(default_folder)" ] || [ "$1" = /var/lib/private/holdmail ]; }
+
 # data_folder asks the installed program, which may be gone or too old to answer.
 data_folder() {
 	if setting "$bin/holdmail" HOLDMAIL_DATA 2>/dev/null; then
@@ -506,7 +509,7 @@ install_service() {
 	fi
 	if [ "$(id -u)" -eq 0 ]; then
 		change install -m 0644 "$files/systemd/holdmail-backup.service" "$files/systemd/holdmail-backup.timer" "$units/"
-		change "$bin/holdmail" --update-drop-ins || true # it has said why, and the old ones still work
+		change "$bin/holdmail" --update-drop-ins || true # it has said why, and the service still works
 	fi
 	change manager daemon-reload
 	if [ $takeover = yes ]; then
@@ -722,7 +725,7 @@ uninstall() {
 	remove_help
 	if [ $purge = yes ]; then
 		purge
-	elif [ "$data" != "$(default_folder)" ]; then
+	elif ! is_default "$data"; then
 		say "kept: mail in $data, settings in $settings; --purge removes the settings"
 	elif [ -e "$data" ] || [ -e "$settings" ]; then
 		say "kept: mail in $data, settings in $settings; --purge removes them"
@@ -799,7 +802,7 @@ delete() { # delete WHAT PATH
 # purge removes the data folder only if it is the default one. Another may have other files.
 purge() {
 	change rm -rf "$(default_folder)-records"
-	if [ "$data" = "$(default_folder)" ]; then
+	if is_default "$data"; then
 		delete mail "$data"
 	else
 		say "kept: $data, because it may contain other files; remove the mail there yourself"
@@ -807,10 +810,10 @@ purge() {
 	if [ "$(id -u)" -eq 0 ]; then
 		report_backups
 		drop_ins=$units/holdmail.service.d
-		[ "$data" = /var/lib/holdmail ] || delete "the former data folder" /var/lib/holdmail
+		is_default "$data" || delete "the former data folder" /var/lib/holdmail
 		delete settings "$settings"
-		change rm -rf /var/lib/private/holdmail /var/lib/private/holdmail.incomplete /var/lib/private/holdmail-records \
-			"$drop_ins/data.conf" "$drop_ins/ports.conf" "$drop_ins/restored.conf" "$drop_ins/restore-is-unfinished.conf" "$drop_ins/takeover.conf" \
+		change rm -rf /var/lib/holdmail /var/lib/holdmail.incomplete /var/lib/private/holdmail /var/lib/private/holdmail-records \
+			"$drop_ins/private.conf" "$drop_ins/data.conf" "$drop_ins/ports.conf" "$drop_ins/restored.conf" "$drop_ins/restore-is-unfinished.conf" "$drop_ins/takeover.conf" \
 			"$drop_ins/tor.conf" "$drop_ins"/*.conf.replaced* "$units/holdmail-backup.service.d/whole.conf" \
 			/var/lib/holdmail-backup.result /var/lib/systemd/timers/stamp-holdmail-backup.timer
 		change rmdir "$drop_ins" "$units/holdmail-backup.service.d" 2>/dev/null || true # missing, or with files of others

@@ -79,7 +79,7 @@ func runUnparsed(ctx context.Context, args []string) (code int, done bool) {
 	case torcmd.PurgeFlag:
 		return torcmd.Purge(ctx, args[1:]), true
 	case setupcmd.UpdateFlag:
-		return setupcmd.UpdateDropIns(ctx), true
+		return setupcmd.UpdateService(ctx), true
 	}
 	return 0, false
 }

@@ -43,7 +43,7 @@ func doctorFollowsTheTimer(t *testing.T, b box) {
 systemctl stop --no-block holdmail-backup; sleep 1; systemctl kill -s CONT holdmail; systemctl stop holdmail-backup`+well)
 
 	// The results do not depend on the first data folder, and a backup by hand hides no failure.
-	b.run(t, again+"holdmail setup --data /srv/mail; rm -r /var/lib/private/holdmail")
+	b.run(t, again+"holdmail setup --data /srv/mail; rm -r /var/lib/holdmail")
 	b.write(t, override, "[Service]\nExecStart=\nExecStart=holdmail backup --keep 7 /mnt/missing\n")
 	b.fails(t, run+"; holdmail backup --keep 7 /root"+doctor, "the last nightly backup has failed: --keep needs a folder")
 	b.write(t, override, "[Service]\nExecStart=\nExecStart=/missing/holdmail backup\n")

@@ -75,18 +75,23 @@ func TestAnUpgradeKeepsMailAndSettings(t *testing.T) {
 		settings := b.run(t, "cat /etc/holdmail/holdmail.env")
 
 		out := b.run(t, "cd /root/holdmail; "+newer+"sh install.sh")
-		for _, want := range []string{"messages: 1 (", "backup: /var/lib/private/holdmail/holdmail.db.backup\n", "address:   http://127.0.0.1:4300\n"} {
+		for _, want := range []string{"messages: 1 (", "backup: /var/lib/holdmail/holdmail.db.backup\n", "address:   http://127.0.0.1:4300\n"} {
 			if !strings.Contains(out, want) {
 				t.Errorf("the upgrade does not print %q:\n%s", want, out)
 			}
 		}
-		b.run(t, "cmp /usr/local/bin/holdmail /root/holdmail/holdmail; test -s /var/lib/private/holdmail/holdmail.db.backup")
+		b.run(t, "cmp /usr/local/bin/holdmail /root/holdmail/holdmail; test -s /var/lib/holdmail/holdmail.db.backup")
 		if now := b.run(t, "cat /etc/holdmail/holdmail.env"); now != settings {
 			t.Errorf("the upgrade changed the settings to\n%s", now)
 		}
 		fetch(t, b, "http://127.0.0.1:4300")
+		b.run(t, holdsTheData)
 	})
 }
+
+// holdsTheData tests that a backup tool finds the mail in the folder that config get names, and that others do not.
+const holdsTheData = `test "$(holdmail config get HOLDMAIL_DATA)" = /var/lib/holdmail; test -n "$(find /var/lib/holdmail -name holdmail.db)"
+test "$(stat -c %U.%a /var/lib/holdmail /var/lib/holdmail-records | uniq)" = holdmail.700; test "$(stat -c %U /var/lib/holdmail/holdmail.db)" = holdmail`
 
 func TestTheDebianPackage(t *testing.T) {
 	onEachRelease(t, func(t *testing.T, b box) {
@@ -99,7 +104,7 @@ func TestTheDebianPackage(t *testing.T) {
 		deposit(t, b)
 		b.run(t, "echo ARCHON_DIDCOMM_PORT=4300 >>/etc/holdmail/holdmail.env; dpkg -i $DIST/holdmail_amd64.deb")
 		fetch(t, b, "http://127.0.0.1:4300")
-		b.run(t, "dpkg --remove holdmail; grep -q 4300 /etc/holdmail/holdmail.env; test -s /var/lib/private/holdmail/holdmail.db; ! systemctl is-active holdmail")
+		b.run(t, "dpkg --remove holdmail; grep -q 4300 /etc/holdmail/holdmail.env; test -s /var/lib/holdmail/holdmail.db; ! systemctl is-active holdmail")
 		b.run(t, "dpkg --purge holdmail; rm -r /root/.config")
 		if after := b.run(t, files); after != before {
 			t.Errorf("files before the installation:\n%s\nafter the removal:\n%s", before, after)

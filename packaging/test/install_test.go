@@ -56,7 +56,7 @@ func TestABrokenUpgradeLeavesTheOldRelayRunning(t *testing.T) {
 	b.fails(t, "cd /root/holdmail; printf '#!/bin/sh\\nexit 78\\n' >holdmail; sh install.sh", "cannot use this relay's settings, so the old version stays")
 	b.await(t, recovery, selftest)
 	fetch(t, b, "")
-	b.run(t, "test ! -e /usr/local/bin/holdmail.new; test ! -e /var/lib/private/holdmail/holdmail.db.backup")
+	b.run(t, "test ! -e /usr/local/bin/holdmail.new; test ! -e /var/lib/holdmail/holdmail.db.backup")
 }
 
 // The relay's user owns the data folder, so a relay that was taken over can put a link there.
@@ -64,7 +64,7 @@ func TestAnUpgradeWritesThroughNoLinkOfTheRelay(t *testing.T) {
 	t.Parallel()
 	b := boot(t, "bookworm")
 	install(t, b)
-	b.run(t, `cd /var/lib/private/holdmail; echo unchanged >/etc/victim
+	b.run(t, `cd /var/lib/holdmail; echo unchanged >/etc/victim
 setpriv --reuid "$(stat -c %u .)" --clear-groups ln -s /etc/victim holdmail.db.backup`)
 	b.run(t, "cd /root/holdmail; "+newer+"sh install.sh")
 	b.run(t, `test "$(cat /etc/victim)" = unchanged; test "$(stat -c %U /etc/victim)" = root; test ! -L /var/lib/holdmail/holdmail.db.backup`)
@@ -86,8 +86,8 @@ func TestAnUpgradeOnAFullDiskKeepsTheEarlierCopy(t *testing.T) {
 func fillTheDisk(t *testing.T, b box) {
 	t.Helper()
 	b.run(t, `mkdir /srv/disk; mount -t tmpfs -o size=400m,mode=755 none /srv/disk; systemctl stop holdmail
-cp -a /var/lib/private/holdmail /srv/disk/mail; echo earlier >/srv/disk/mail/holdmail.db.backup
-mount --bind /srv/disk/mail /var/lib/private/holdmail; systemctl start holdmail
+cp -a /var/lib/holdmail /srv/disk/mail; echo earlier >/srv/disk/mail/holdmail.db.backup
+mount --bind /srv/disk/mail /var/lib/holdmail; systemctl start holdmail
 fallocate -l $(($(stat -f -c '%a * %S' /srv/disk) - 4096)) /srv/disk/filler`)
 }
 

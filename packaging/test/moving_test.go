@@ -46,14 +46,14 @@ echo '{"protected":"e30","ciphertext":"bW92ZWQ","recipients":[{"header":{"kid":"
 		b.fails(t, "holdmail setup --data "+folder, want)
 	}
 
-	// It returns to the folder of systemd. Settings name that by both of its names, and through links.
+	// It returns to the folder of systemd. Settings also name that through links.
 	b.says(t, "holdmail setup --data /var/lib/holdmail; test ! -e "+dataDropIn+"; "+isClosed, "HOLDMAIL_MAILBOXES is now /var/lib/holdmail/owners")
-	b.run(t, `cd /var/lib/holdmail; mv owners list; ln -s /var/lib/private/holdmail/list owners
-holdmail config set HOLDMAIL_LISTEN_UNIX=/var/lib/private/holdmail/http.sock`)
+	b.run(t, `cd /var/lib/holdmail; mv owners list; ln -s /var/lib/holdmail/list owners
+holdmail config set HOLDMAIL_LISTEN_UNIX=/var/lib/holdmail/http.sock`)
 	b.fails(t, "holdmail setup --data /srv/"+strings.Repeat("long", 30), "HOLDMAIL_LISTEN_UNIX")
 	const odd = `'/home/post $HOME 100% #ä:'`
 	b.says(t, "test ! -e /srv/long*; mkdir "+odd+"; holdmail setup --data "+odd+"/mail", "You can remove it", "HOLDMAIL_LISTEN_UNIX is now")
-	b.run(t, "rm -r /var/lib/private/holdmail")
+	b.run(t, "rm -r /var/lib/holdmail")
 	if out, err := exec.CommandContext(t.Context(), "./debian-box", "reboot", b.folder).CombinedOutput(); err != nil {
 		t.Fatalf("rebooting: %v\n%s", err, out)
 	}

@@ -7,7 +7,7 @@ import "testing"
 func TestANewerPackageKeepsACopyOfTheDatabase(t *testing.T) {
 	onEachRelease(t, func(t *testing.T, b box) {
 		const (
-			data  = "/var/lib/private/holdmail"
+			data  = "/var/lib/holdmail"
 			saved = data + "/holdmail.db.backup"
 			pid   = "$(systemctl show --value -p MainPID holdmail)"
 			next  = "dpkg -i --force-confold /root/"

@@ -104,7 +104,7 @@ func setUpBackups(t *testing.T, b box) {
 	if out := b.says(t, "holdmail setup --backups /mnt/usb/backups", "The recovery key stays", "is verified"); strings.Contains(out, "AGE-SECRET") {
 		t.Errorf("the second run shows a key:\n%s", out)
 	}
-	b.run(t, "grep -o 'AGE-.*' /root/key >/root/secret; ! grep -r -D skip -f /root/secret /etc /var/lib/private /var/log || exit 1")
+	b.run(t, "grep -o 'AGE-.*' /root/key >/root/secret; ! grep -r -D skip -f /root/secret /etc /var/lib/holdmail /var/log || exit 1")
 
 	b.says(t, "systemctl show -p After holdmail-backup", "holdmail.service", "mnt-usb.mount")
 

@@ -132,15 +132,14 @@ func TestTheUnitAllowsRecoveryCompactionAndBackup(t *testing.T) {
 	for _, release := range releases() {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
-			// The mail is on a real disk. The box's own file system is an overlay, and through the mount
-			// that Debian 13 gives a dynamic user, mincore calls all pages of an overlay cached.
+			// The mail is on a real disk. The box's own file system is an overlay.
 			disk, err := os.MkdirTemp("/var/tmp", "holdmail-")
 			if err != nil {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { os.RemoveAll(disk) })
-			b := bootWith(t, release, []string{disk + ":/var/lib/private"}, []string{"strace"})
-			b.run(t, "mount -o remount,bind,rw /var/lib/private")
+			b := bootWith(t, release, []string{disk + ":/var/lib/holdmail"}, []string{"strace"})
+			b.run(t, "mount -o remount,bind,rw /var/lib/holdmail")
 			install(t, b)
 			deposit(t, b)
 			const logged = "journalctl --unit holdmail | grep "

@@ -32,7 +32,7 @@ func TestMailMovesToAnotherDisk(t *testing.T) {
 		// Only a purge forgets the disk, and it leaves the mail there.
 		b.run(t, "cd /root/holdmail; sh install.sh --uninstall; sh install.sh")
 		fetch(t, b, "")
-		b.run(t, "cd /root/holdmail; sh install.sh --uninstall --purge; test -s /mnt/usb/holdmail/holdmail.db; test ! -e /etc/systemd/system/holdmail.service.d; test ! -e /var/lib/private/holdmail")
+		b.run(t, "cd /root/holdmail; sh install.sh --uninstall --purge; test -s /mnt/usb/holdmail/holdmail.db; test ! -e /etc/systemd/system/holdmail.service.d; test ! -e /var/lib/holdmail")
 
 		checkMoves(t, b)
 		checkRemedies(t, b)

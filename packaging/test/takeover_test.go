@@ -77,8 +77,8 @@ func failTakeovers(t *testing.T, b box) {
 	for _, tt := range []struct{ name, prepare, want, repair string }{
 		{"a service that does not start", `mkdir ` + dropIns + `; printf '[Service]\nExecStartPre=false\n' >` + dropIns + "/fail.conf",
 			"does not start", "rm -r " + dropIns},
-		{"a full disk", "mkdir -pm 700 /var/lib/private; mount -t tmpfs -o size=4k,mode=700 small /var/lib/private",
-			"no space left on device", "umount /var/lib/private"},
+		{"a full disk", "mount -t tmpfs -o size=2m small /mnt; cp -a /var/lib/systemd /mnt; cat /dev/zero >/mnt/full || true; mount --bind /mnt /var/lib; umount /mnt",
+			"no space left on device", "umount /var/lib"},
 		{"a link to a file of root", "ln -s /etc/shadow /home/ann/.local/state/holdmail/link",
 			"permission denied", "rm /home/ann/.local/state/holdmail/link"},
 		{"settings in the unit", `cd /home/ann/.config/systemd/user; mkdir -p holdmail.service.d; printf '[Service]\nEnvironment=HOLDMAIL_LOG_LEVEL=warn\n' >holdmail.service.d/own.conf`,
@@ -126,6 +126,6 @@ func TestATakeoverNeedsNoSessionAndCanBeRepeated(t *testing.T) {
 	b.run(t, selftest)
 	b.fails(t, withSignal+"KILL "+takeOver, "run this command again")
 	b.fails(t, "systemctl start holdmail", "ssert")
-	t.Log(b.run(t, takeOver+"; ls /var/lib/private; test \"$(ls /var/lib/private | xargs)\" = 'holdmail holdmail-records'"))
+	t.Log(b.run(t, takeOver+"; cd /var/lib; ls; test \"$(ls -d holdmail* | xargs)\" = 'holdmail holdmail-records'"))
 	annSees(t, b, `test "$(systemctl --user is-active holdmail)" = inactive; holdmail read`, "Hello, me")
 }

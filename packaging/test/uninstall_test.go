@@ -28,7 +28,7 @@ func TestTheInstallerNamesWhatItKeepsAndDeletes(t *testing.T) {
 	annSees(t, b, "systemctl --user show -p ExecStart holdmail-pull; "+hookWorks, "path="+own)
 
 	dry := annSees(t, b, "sudo "+purge+" --dry-run")
-	annSees(t, b, "sudo "+purge+"; sudo test ! -e /var/lib/private/holdmail", "deleted: mail in /var/lib/holdmail\n", "deleted: settings in /etc/holdmail\n")
+	annSees(t, b, "sudo "+purge+"; sudo test ! -e /var/lib/holdmail", "deleted: mail in /var/lib/holdmail\n", "deleted: settings in /etc/holdmail\n")
 	if out := dry + annSees(t, b, "sudo "+purge); strings.Contains(out, "deleted:") {
 		t.Errorf("a dry run or a second purge claims a deletion:\n%s", out)
 	}

@@ -59,17 +59,17 @@ func TestTheRelayWaitsForItsAddress(t *testing.T) {
 func TestTheRelaySurvivesAFullDisk(t *testing.T) {
 	onEachRelease(t, func(t *testing.T, b box) {
 		install(t, b)
-		b.run(t, "systemctl stop holdmail; rm -r /var/lib/private/holdmail/*")
-		b.run(t, "mount -t tmpfs -o size=200m disk /var/lib/private/holdmail")
-		const fill = "cat /dev/zero >/var/lib/private/holdmail/zeros 2>&1 || true; "
+		b.run(t, "systemctl stop holdmail; rm -r /var/lib/holdmail/*")
+		b.run(t, "mount -t tmpfs -o size=200m disk /var/lib/holdmail")
+		const fill = "cat /dev/zero >/var/lib/holdmail/zeros 2>&1 || true; "
 
 		// A new relay cannot make its database.
 		b.fails(t, fill+"systemctl start holdmail", "exited with error code")
 		b.await(t, recovery, tries)
-		b.run(t, "rm /var/lib/private/holdmail/zeros")
+		b.run(t, "rm /var/lib/holdmail/zeros")
 		b.await(t, recovery, selftest)
 
 		// A relay that has one starts on a full disk.
-		b.run(t, fill+"systemctl restart holdmail; rm /var/lib/private/holdmail/zeros; "+selftest)
+		b.run(t, fill+"systemctl restart holdmail; rm /var/lib/holdmail/zeros; "+selftest)
 	})
 }

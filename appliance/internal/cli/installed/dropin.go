@@ -17,6 +17,7 @@ type DropIn string
 // The drop-ins that holdmail and its installers write. All but the last two belong to the relay's service.
 const (
 	DataDropIn       DropIn = "data.conf"                   // lets the relay use a folder on another disk
+	PrivateDropIn    DropIn = "private.conf"                // leaves its data in PrivateFolder
 	PortsDropIn      DropIn = "ports.conf"                  // lets it open a port below 1024
 	TorDropIn        DropIn = "tor.conf"                    // gives its onion socket to Tor's group
 	OperatorDropIn   DropIn = "operator.conf"               // lets the user who installed it ask it without sudo
@@ -31,6 +32,7 @@ const (
 // dropIns lists them all, and says which ones are generated again on another machine.
 var dropIns = map[DropIn]struct{ generated bool }{
 	DataDropIn:       {generated: true},
+	PrivateDropIn:    {generated: true},
 	PortsDropIn:      {generated: true},
 	TorDropIn:        {generated: true},
 	OperatorDropIn:   {generated: true},

@@ -33,11 +33,19 @@ func SystemFile() string { return Path(DefaultFile) }
 // RuntimeFolder returns the folder with the sockets of the service.
 func RuntimeFolder() string { return Path("/run/holdmail") }
 
-// StateFolder returns the default data folder of the service. It is a link to PrivateFolder.
+// StateFolder returns the default data folder of the service, as its settings name it.
 func StateFolder() string { return Path("/var/lib/holdmail") }
 
-// PrivateFolder returns where systemd keeps the data of the service.
+// PrivateFolder returns where systemd keeps the data of a service with a dynamic user, as release 13 had.
 func PrivateFolder() string { return Path("/var/lib/private/holdmail") }
+
+// RealStateFolder returns where the files of StateFolder are. That is a link only if an upgrade could not move them.
+func RealStateFolder() string {
+	if paths.Exists(SystemUnit("holdmail").DropInFile(PrivateDropIn)) {
+		return PrivateFolder()
+	}
+	return StateFolder()
+}
 
 // OnionFolder returns the default folder for the key of the onion address.
 func OnionFolder() string { return Path("/var/lib/tor/holdmail") }

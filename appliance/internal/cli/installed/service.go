@@ -89,18 +89,12 @@ func (r Relay) Failure(ctx context.Context) string {
 	return r.reason(state)
 }
 
-// stateFolderFailed is the exit status with which systemd says that it cannot prepare the folder of a service.
-const stateFolderFailed = "238"
-
 // reason returns why the service has failed: the relay's own words, or else what systemd knows, or "".
 func (r Relay) reason(state Properties) string {
 	exit := state.Value("ExecMainStatus")
-	switch folder := StateFolder(); {
+	switch {
 	case state.Value("StatusText") != "":
 		return state.Value("StatusText")
-	case exit == stateFolderFailed && r.Kind == OfSystem && paths.MountPoint(folder) == folder:
-		return "a disk is mounted at " + folder + ", where systemd must put a link. Mount it elsewhere, such as at /mnt/mail, also in /etc/fstab, " +
-			"and the relay starts. Then run: sudo holdmail setup --data /mnt/mail"
 	case exit != "" && exit != "0":
 		return fmt.Sprintf("systemd reports %s %s", state.Value("Result"), exit)
 	}

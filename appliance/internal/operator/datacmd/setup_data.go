@@ -92,7 +92,7 @@ func planMove(ctx context.Context, folder, envFile string) (m move, err error) {
 	if m.from == m.to && m.oldUnit != "" && !paths.Exists(m.to) {
 		return m, fmt.Errorf("%s does not exist: mount the disk first, or create the folder to start without mail", m.to)
 	}
-	if _, inside := restBelow(m.to, m.from); inside && m.from != m.to {
+	if _, inside := paths.Below(m.from, m.to); inside && m.from != m.to {
 		return m, fmt.Errorf("%s is inside the current data folder: name a folder outside %s", folder, m.from)
 	}
 	if err := m.checkDatabases(ctx); err != nil {
@@ -106,8 +106,8 @@ func planMove(ctx context.Context, folder, envFile string) (m move, err error) {
 // the configured one.
 func (m move) folderInUse() (string, error) {
 	folder, err := realFolder(m.settings.Config.DataFolder)
-	if err == nil && m.oldUnit == "" && !hasDatabase(folder) && hasDatabase(installed.PrivateFolder()) && !IsServiceData(folder) {
-		return installed.PrivateFolder(), nil
+	if err == nil && m.oldUnit == "" && !hasDatabase(folder) && hasDatabase(installed.RealStateFolder()) && !IsServiceData(folder) {
+		return installed.RealStateFolder(), nil
 	}
 	return folder, err
 }

@@ -53,7 +53,7 @@ func (m move) fill(ctx context.Context) (c dataCopy, err error) {
 		}
 	}
 	if m.dropIn == "" { // otherwise the drop-in changes the owner at each start
-		return c, cli.Run(ctx, "chown", "--recursive", "--reference="+installed.PrivateFolder(), m.to)
+		return c, cli.Run(ctx, "chown", "--recursive", "--reference="+installed.RealStateFolder(), m.to)
 	}
 	return c, nil
 }
@@ -72,7 +72,7 @@ func (m move) copyFiles(ctx context.Context, c *dataCopy) error {
 	if len(names) == 0 {
 		return nil
 	}
-	if rest, nested := restBelow(m.from, m.to); nested && slices.Contains(names, strings.Split(rest, "/")[0]) {
+	if rest, nested := paths.Below(m.to, m.from); nested && slices.Contains(names, strings.Split(rest, "/")[0]) {
 		return fmt.Errorf("a file in %s would take the place of that folder: name a new folder", m.from)
 	}
 	if i := slices.Index(names, config.DatabaseName); i >= 0 {
@@ -160,7 +160,7 @@ func (m move) correctLinks(copied string) error {
 			}
 			target = filepath.Join(m.from, target)
 		}
-		if rest, ok := restBelow(target, m.from); ok {
+		if rest, ok := paths.Below(m.from, target); ok {
 			target = filepath.Join(m.to, rest)
 		}
 		if err := os.Remove(path); err != nil {

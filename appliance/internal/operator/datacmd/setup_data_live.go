@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
+	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
 )
 
@@ -21,7 +22,7 @@ const maxNamedFile = 64 << 20
 func (m move) bringLiveFiles() (notes []string, err error) {
 	moved, now := m.movedSettings(), m.namedPaths()
 	for _, name := range slices.Sorted(maps.Keys(moved)) {
-		rest, _ := restBelow(moved[name], m.to)
+		rest, _ := paths.Below(m.to, moved[name])
 		text, err := m.readLive(now[name])
 		if errors.Is(err, fs.ErrNotExist) && name == ownersSetting {
 			notes = append(notes, "The list of owners was gone, and its copy may be outdated: check it with holdmail mailbox list")
@@ -44,10 +45,10 @@ func (m move) bringLiveFiles() (notes []string, err error) {
 // may have created the link.
 func (m move) readLive(path string) ([]byte, error) {
 	folder := m.from
-	rest, ok := restBelow(path, folder)
+	rest, ok := paths.Below(folder, path)
 	if !ok {
-		folder = installed.PrivateFolder()
-		if rest, ok = restBelow(path, folder); !ok {
+		folder = installed.RealStateFolder()
+		if rest, ok = paths.Below(folder, path); !ok {
 			return nil, fs.ErrInvalid
 		}
 	}

@@ -16,7 +16,7 @@ import (
 
 // checkFolderName returns an error if the relay's user must not own the folder, or if a unit file cannot name it.
 func checkFolderName(folder string) error {
-	real := withoutLinks(folder)
+	real := paths.Resolve(folder)
 	switch {
 	case !filepath.IsAbs(folder):
 		return errors.New("the folder must be an absolute path")
@@ -31,8 +31,8 @@ func checkFolderName(folder string) error {
 // realFolder returns the path of a data folder without links. It follows none that the relay's user may have made.
 func realFolder(folder string) (string, error) {
 	folder = filepath.Join("/", folder) // systemd starts the service there
-	real := withoutLinks(folder)
-	if rest, ok := restBelow(folder, installed.PrivateFolder()); ok && real != filepath.Join(withoutLinks(installed.PrivateFolder()), rest) {
+	real := paths.Resolve(folder)
+	if rest, ok := paths.Below(installed.RealStateFolder(), folder); ok && real != filepath.Join(paths.Resolve(installed.RealStateFolder()), rest) {
 		return "", fmt.Errorf("%s leads through a link in the relay's own folder: name the real folder", folder)
 	}
 	if stat, err := os.Lstat(real); err == nil && !stat.IsDir() {
@@ -41,29 +41,11 @@ func realFolder(folder string) (string, error) {
 	return real, nil
 }
 
-// followStateLink replaces the service's state folder in a path by the private folder, if the link between them is broken.
-// The link is broken from the removal of the old folder until the next start.
-func followStateLink(path string) string {
-	path, state := filepath.Clean(path), installed.StateFolder()
-	if _, inside := paths.CutFolder(state, path); (inside || path == state) && !paths.Exists(state) {
-		return installed.PrivateFolder() + strings.TrimPrefix(path, state)
-	}
-	return path
-}
-
-// withoutLinks is paths.Resolve for a path in the service's settings.
-func withoutLinks(path string) string { return paths.Resolve(followStateLink(path)) }
-
-// restBelow is paths.Below for paths in the service's settings.
-func restBelow(path, folder string) (rest string, ok bool) {
-	return paths.Below(followStateLink(folder), followStateLink(path))
-}
-
 // sameFolder reports whether two paths lead to one folder, which may be missing.
-func sameFolder(a, b string) bool { return paths.Same(a, b) || withoutLinks(a) == withoutLinks(b) }
+func sameFolder(a, b string) bool { return paths.Same(a, b) || paths.Resolve(a) == paths.Resolve(b) }
 
 // IsServiceData reports whether the service can write to a folder without a drop-in.
 func IsServiceData(folder string) bool {
-	_, ok := restBelow(folder, installed.PrivateFolder())
+	_, ok := paths.Below(installed.RealStateFolder(), folder)
 	return ok
 }

@@ -3,10 +3,12 @@ package datacmd
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
+	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
@@ -45,7 +47,7 @@ func (m move) doubtAboutDisk(ctx context.Context) string {
 	if r, _ := durable.RiskAt(m.to, "the mail", "move the mail to a permanent folder"); r.Memory {
 		return fmt.Sprintf("But %s: %s.", r.Text, r.Remedy)
 	}
-	if _, inTemp := restBelow(m.to, "/tmp"); inTemp {
+	if _, inTemp := paths.Below("/tmp", m.to); inTemp {
 		return "That folder is emptied at each reboot: move the mail to a permanent folder."
 	}
 	disk, err := mountPoint(ctx, m.to)
@@ -64,21 +66,14 @@ func (m move) doubtAboutDisk(ctx context.Context) string {
 func (m move) unitThatNeedsOld(ctx context.Context) string {
 	for _, unit := range []string{"holdmail", "holdmail-backup"} {
 		text := installed.SystemUnit(unit).Text(ctx)
-		for line := range strings.Lines(strings.Replace(text, m.dropIn, "", 1)) {
-			if !strings.HasPrefix(line, "#") && (namesFolder(line, m.from) || m.from == installed.PrivateFolder() && namesFolder(line, installed.StateFolder())) {
-				return unit
-			}
+		if namesFolder(strings.Replace(text, m.dropIn, "", 1), m.from) {
+			return unit
 		}
 	}
 	return ""
 }
 
-// namesFolder reports whether a line names the folder or a path inside it, rather than a longer name with the same prefix.
-func namesFolder(line, folder string) bool {
-	for _, after := range strings.Split(line+"\n", folder)[1:] {
-		if after == "" || strings.ContainsAny(after[:1], "/:\"' \t\n") {
-			return true
-		}
-	}
-	return false
+// namesFolder reports whether a file names a folder or a path inside it, outside its comments.
+func namesFolder(text, folder string) bool {
+	return regexp.MustCompile(`(?m)^[^#\n]*` + regexp.QuoteMeta(folder) + `([/:"'\s]|$)`).MatchString(text)
 }

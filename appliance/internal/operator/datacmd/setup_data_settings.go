@@ -110,13 +110,13 @@ func (m move) movedSettings() map[string]string {
 		if name == dataSetting || name == "HOLDMAIL_BASE_PATH" {
 			continue
 		}
-		rest, moved := restBelow(path, m.from)
+		rest, moved := paths.Below(m.from, path)
 		if !moved && filepath.IsAbs(path) {
-			rest, moved = restBelow(withoutLinks(path), m.from)
+			rest, moved = paths.Below(m.from, paths.Resolve(path))
 		}
 		moved = moved && m.from != m.to
 		if !moved {
-			rest, moved = restBelow(path, installed.PrivateFolder())
+			rest, moved = paths.Below(installed.RealStateFolder(), path)
 			moved = moved && !IsServiceData(m.to) && (paths.Exists(path) || paths.Exists(filepath.Join(m.to, rest)))
 		}
 		if moved {
@@ -128,7 +128,7 @@ func (m move) movedSettings() map[string]string {
 
 // newPath returns how the settings name a file of the new folder.
 func (m move) newPath(rest string) string {
-	if inner, ok := restBelow(m.to, installed.PrivateFolder()); ok {
+	if inner, ok := paths.Below(installed.RealStateFolder(), m.to); ok {
 		return filepath.Join(installed.StateFolder(), inner, rest)
 	}
 	return filepath.Join(m.to, rest)

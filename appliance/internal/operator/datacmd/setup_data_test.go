@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
+	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
 )
 
@@ -86,7 +87,7 @@ func TestAMoveDoesNotBeginWithTheFileOfAnotherProgram(t *testing.T) {
 }
 
 func TestSettingsFollowTheDataFolder(t *testing.T) {
-	root := withoutLinks(t.TempDir())
+	root := paths.Resolve(t.TempDir())
 	makeFiles(t, root, "old/key.pem old/cert.pem older/ca.pem adopted/owners")
 	for link, target := range map[string]string{"link": "old", "cert.pem": "old/cert.pem"} {
 		if err := os.Symlink(target, filepath.Join(root, link)); err != nil {
@@ -126,7 +127,7 @@ func TestSettingsFollowTheDataFolder(t *testing.T) {
 }
 
 func TestTheListOfOwnersInForceOutlastsAMove(t *testing.T) {
-	root := withoutLinks(t.TempDir())
+	root := paths.Resolve(t.TempDir())
 	makeFiles(t, root, "old/owners new/owners")
 	file := filepath.Join(root, "holdmail.env")
 	if err := os.WriteFile(file, []byte(ownersSetting+"="+root+"/old/owners\n"), 0o600); err != nil {
@@ -149,7 +150,7 @@ func TestTheListOfOwnersInForceOutlastsAMove(t *testing.T) {
 }
 
 func TestTheCAFileOfARedisURLFollowsTheDataFolder(t *testing.T) {
-	root := withoutLinks(t.TempDir())
+	root := paths.Resolve(t.TempDir())
 	makeFiles(t, root, "old/redis-ca.pem")
 	const url = "rediss://:swordfish@nas?caFile="
 	file := filepath.Join(root, "holdmail.env")

@@ -37,7 +37,7 @@ func mountPoint(ctx context.Context, folder string) (string, error) {
 	}
 	// An unmounted disk looks like a plain folder, so look for a line in /etc/fstab between the folder and its current
 	// mount.
-	for point := withoutLinks(folder); len(point) > len(disk); point = filepath.Dir(point) {
+	for point := paths.Resolve(folder); len(point) > len(disk); point = filepath.Dir(point) {
 		if _, err := findMount(ctx, "TARGET", "--fstab", "--mountpoint", point); err == nil {
 			return "", fmt.Errorf("/etc/fstab has a disk for %s that is not mounted: mount the disk first", point)
 		}
@@ -54,16 +54,15 @@ func findMount(ctx context.Context, column string, selection ...string) (string,
 	return strings.TrimSuffix(string(out), "\n"), err
 }
 
-// folderUnit returns a drop-in that lets the relay write to a folder. The service has a dynamic user, whose id may change
-// at each start, so the drop-in changes the folder's owner each time. If the disk is not mounted, the relay must wait
-// instead of creating an empty store below the mount point. The last command then alerts its owner, and must run without
-// the folder.
+// folderUnit returns a drop-in that lets the relay write to a folder. It gives the folder to the relay's user at each
+// start, because the disk may come from another machine. If the disk is not mounted, the relay must wait instead of creating
+// an empty store below the mount point. The last command then alerts its owner, and must run without the folder.
 func folderUnit(folder, disk string) string {
 	text := "# By holdmail setup --data\n[Service]\n"
 	if disk != "/" {
 		text += "ExecStartPre=+mountpoint " + systemd.Quote(disk) + "\n"
 	}
-	return text + "ExecStartPre=+chown --recursive --reference=" + installed.PrivateFolder() + " " + systemd.Quote(folder) + "\n" +
+	return text + "ExecStartPre=+chown --recursive --reference=" + installed.StateFolder() + " " + systemd.Quote(folder) + "\n" +
 		"BindPaths=" + systemd.QuotePath("-"+folder) + "\n" +
 		alertLine +
 		"ProtectHome=tmpfs\n"

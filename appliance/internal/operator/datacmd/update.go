@@ -21,12 +21,13 @@ func UpdateDropIn(ctx context.Context) error {
 		return err
 	}
 	disk := cmp.Or(argumentOf(old, "mountpoint"), "/")
-	withoutMount := folderUnit(folder, disk)
+	text, mount := folderUnit(folder, disk), installed.WantsMount(ctx, disk)
+	withoutMount := strings.Replace(text, "--reference="+installed.StateFolder(), "--reference="+installed.PrivateFolder(), 1)
 	withoutAlert := strings.NewReplacer(
 		"BindPaths="+systemd.QuotePath("-"+folder), "BindPaths="+systemd.QuotePath(folder),
 		alertLine, "",
 	).Replace(withoutMount)
-	return service.UpdateDropIn(installed.DataDropIn, withoutMount+installed.WantsMount(ctx, disk), withoutMount, withoutAlert)
+	return service.UpdateDropIn(installed.DataDropIn, text+mount, withoutMount+mount, withoutMount, withoutAlert)
 }
 
 // argumentOf returns the last argument of a command in a text of folderUnit, or "". It undoes systemd.Quote.

@@ -61,7 +61,7 @@ func (r Relay) path(f relayfile.File) string {
 // ownFolder returns the folder that contains a file and in which the relay may write, and the file's name in it.
 func (r Relay) ownFolder(path string) (folder, name string, ok bool) {
 	resolved, _ := filepath.EvalSymlinks(r.Config.DataFolder) // "" if it is missing
-	for _, folder := range []string{r.Config.DataFolder, resolved, installed.StateFolder(), installed.PrivateFolder(), installed.RuntimeFolder()} {
+	for _, folder := range []string{r.Config.DataFolder, resolved, installed.StateFolder(), installed.RealStateFolder(), installed.RuntimeFolder()} {
 		if name, ok := paths.CutFolder(folder, path); ok {
 			return folder, name, true
 		}

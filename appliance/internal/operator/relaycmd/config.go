@@ -109,6 +109,9 @@ func (c configGet) Run() error {
 	value := loaded.Config.Settings[i].Value
 	if name == "HOLDMAIL_DATA" {
 		value = loaded.Config.DataFolder
+		if value == installed.StateFolder() {
+			value = installed.RealStateFolder()
+		}
 	}
 	if cli.IsTerminal(os.Stdout) {
 		value = terminal.Text(value)

@@ -120,7 +120,7 @@ func askStatus(ctx context.Context, socket string) (status.Snapshot, error) {
 }
 
 // checkBackupTimer marks an enabled timer as stopped if systemd says so. The relay cannot find that out: no file shows it,
-// and D-Bus refuses a dynamic user.
+// and its sandbox hides D-Bus.
 func checkBackupTimer(ctx context.Context, unit *status.BackupUnit) {
 	if unit == nil || !unit.Enabled || unit.Off != "" {
 		return

@@ -2,6 +2,7 @@ package setupcmd
 
 import (
 	"context"
+	"errors"
 	"regexp"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli"
@@ -10,19 +11,21 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/operator/datacmd"
 )
 
-// UpdateFlag is the argument with which install.sh and the Debian package call UpdateDropIns. The help omits it.
+// UpdateFlag is the argument with which install.sh and the Debian package call UpdateService. The help omits it.
 const UpdateFlag = "--update-drop-ins"
 
-// UpdateDropIns brings the drop-ins that earlier releases wrote up to date, and returns the exit code. The caller makes
-// systemd read them.
-func UpdateDropIns(ctx context.Context) (code int) {
-	for _, err := range []error{datacmd.UpdateDropIn(ctx), backupcmd.UpdateDropIn(ctx), updateTorDropIn()} {
-		if err != nil {
-			cli.Warn("%v", err)
-			code = 1
-		}
+// UpdateService creates the user of the service, brings up to date what earlier releases have installed, and returns the
+// exit code. The caller makes systemd read the drop-ins.
+func UpdateService(ctx context.Context) (code int) {
+	if err := errors.Join(updateDropIns(ctx), datacmd.UseSystemUser(ctx)); err != nil {
+		cli.Warn("%v", err)
+		return 1
 	}
-	return code
+	return 0
+}
+
+func updateDropIns(ctx context.Context) error {
+	return errors.Join(datacmd.UpdateDropIn(ctx), backupcmd.UpdateDropIn(ctx), updateTorDropIn())
 }
 
 // updateTorDropIn replaces the drop-in of release 1, with which root follows a link in the relay's folder.

@@ -32,6 +32,7 @@ ExecStartPre=+chown --recursive --reference=PRIVATE "/mnt/my-disk $$1%%/mail"
 		socket       = "debian-tor /run/holdmail/onion.sock\n"
 		edit         = "Nice=5\n"
 	)
+	today := strings.NewReplacer("PRIVATE", "STATE").Replace
 	key, err := wholebackup.NewRecoveryKey()
 	if err != nil {
 		t.Fatal(err)
@@ -44,29 +45,30 @@ ExecStartPre=+chown --recursive --reference=PRIVATE "/mnt/my-disk $$1%%/mail"
 	nightlyFile := backup.DropInFile(installed.NightlyDropIn)
 	for _, tt := range []struct {
 		name, file, old, want string
-		code                  int
+		fails                 bool
 	}{
-		{"without the alert", dataFile, withoutAlert, withAlert + wants, 0},
-		{"without the mount", dataFile, withAlert, withAlert + wants, 0},
-		{"up to date", dataFile, withAlert + wants, withAlert + wants, 0},
+		{"without the alert", dataFile, withoutAlert, today(withAlert + wants), false},
+		{"without the mount", dataFile, withAlert, today(withAlert + wants), false},
+		{"for a dynamic user", dataFile, withAlert + wants, today(withAlert + wants), false},
+		{"up to date", dataFile, today(withAlert + wants), today(withAlert + wants), false},
 		{"on the system disk", dataFile, onRoot + "BindPaths=/srv/mail\nProtectHome=tmpfs\n",
-			onRoot + "BindPaths=-/srv/mail\nExecStopPost=-holdmail serve --after-stop\nProtectHome=tmpfs\n", 0},
-		{"edited", dataFile, withAlert + edit, withAlert + edit, 1},
-		{"edited and up to date", dataFile, withAlert + edit + wants, withAlert + edit + wants, 0},
-		{"backups", nightlyFile, nightly + "[Unit]\nAfter=" + mount, nightly + wants, 0},
-		{"edited backups", nightlyFile, nightly + edit, nightly + edit, 1},
-		{"Tor", torFile, tor + socket, tor + "--no-dereference " + socket, 0},
-		{"Tor, up to date", torFile, tor + "--no-dereference " + socket, tor + "--no-dereference " + socket, 0},
+			today(onRoot) + "BindPaths=-/srv/mail\nExecStopPost=-holdmail serve --after-stop\nProtectHome=tmpfs\n", false},
+		{"edited", dataFile, withAlert + edit, withAlert + edit, true},
+		{"edited and up to date", dataFile, today(withAlert + edit + wants), today(withAlert + edit + wants), false},
+		{"backups", nightlyFile, nightly + "[Unit]\nAfter=" + mount, nightly + wants, false},
+		{"edited backups", nightlyFile, nightly + edit, nightly + edit, true},
+		{"Tor", torFile, tor + socket, tor + "--no-dereference " + socket, false},
+		{"Tor, up to date", torFile, tor + "--no-dereference " + socket, tor + "--no-dereference " + socket, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			here := strings.NewReplacer("PRIVATE", installed.PrivateFolder()).Replace
+			here := strings.NewReplacer("PRIVATE", installed.PrivateFolder(), "STATE", installed.StateFolder()).Replace
 			if err := (durable.TextFile{Path: tt.file}).Replace(here(tt.old)); err != nil {
 				t.Fatal(err)
 			}
 			defer os.Remove(tt.file)
-			code := UpdateDropIns(t.Context())
-			if got, err := os.ReadFile(tt.file); err != nil || string(got) != here(tt.want) || code != tt.code {
-				t.Errorf("got %d, %v and\n%s\nwant %d and\n%s", code, err, got, tt.code, here(tt.want))
+			failure := updateDropIns(t.Context())
+			if got, err := os.ReadFile(tt.file); err != nil || string(got) != here(tt.want) || (failure != nil) != tt.fails {
+				t.Errorf("got %v, %v and\n%s\nwant a failure: %t, and\n%s", failure, err, got, tt.fails, here(tt.want))
 			}
 			if all, _ := filepath.Glob(filepath.Join(tt.file, "../../*/*.conf")); len(all) != 1 {
 				t.Errorf("the drop-ins are %q, want no new one", all)

@@ -30,19 +30,16 @@ const readFlags = os.O_RDONLY | syscall.O_NONBLOCK
 // copyData copies the user's data folder, and puts the copy in the place of the machine's once it is on the disk.
 // systemd gives it to the service's user at the start.
 func (m *move) copyData(ctx context.Context) error {
-	folder := installed.PrivateFolder()
+	folder := installed.RealStateFolder()
 	staged := folder + ".incomplete"
 	if err := os.RemoveAll(staged); err != nil {
 		return err
-	}
-	if !paths.Exists(filepath.Dir(folder)) {
-		m.undo = append(m.undo, func() error { _ = os.Remove(filepath.Dir(folder)); return nil }) // other services may use it
 	}
 	m.undo = append(m.undo, func() error { return os.RemoveAll(staged) })
 	if err := m.stage(ctx, staged); err != nil {
 		return fmt.Errorf("copying %s: %w", m.from.loaded.Config.DataFolder, err)
 	}
-	for _, path := range []string{installed.StateFolder(), folder, folder + "-records", installed.StateFolder() + "-records"} {
+	for _, path := range []string{folder, folder + "-records"} {
 		if err := m.setAside(path); err != nil {
 			return err
 		}
@@ -155,14 +152,10 @@ func copyFile(ctx context.Context, from *os.File, to string) error {
 	return errors.Join(err, copied.Close())
 }
 
-// setAside makes room at a path of the machine's data folder. The link that systemd has made there stays.
+// setAside makes room at a path of the machine's data folder.
 func (m *move) setAside(path string) error {
-	info, err := os.Lstat(path)
-	if err != nil {
+	if !paths.IsTaken(path) {
 		m.undo = append(m.undo, func() error { return os.RemoveAll(path) })
-		return nil
-	}
-	if !info.IsDir() && strings.HasPrefix(path, installed.StateFolder()) {
 		return nil
 	}
 	aside := path + ".replaced-" + rand.Text()[:8]

@@ -69,21 +69,11 @@ func machineIsVacant(ctx context.Context) (bool, error) {
 			return false, nil // which saves a copy of the database
 		}
 	}
-	return machineIsEmpty()
-}
-
-// machineIsEmpty reports whether the default data folder of the service has no mail.
-func machineIsEmpty() (bool, error) {
-	for _, folder := range []string{installed.PrivateFolder(), installed.StateFolder()} {
-		empty, err := isEmpty(folder)
-		if err != nil {
-			return false, fmt.Errorf("looking for mail in %s: %w", folder, err)
-		}
-		if !empty {
-			return false, nil
-		}
+	empty, err := isEmpty(installed.StateFolder())
+	if err != nil {
+		return false, fmt.Errorf("looking for mail in %s: %w", installed.StateFolder(), err)
 	}
-	return true, nil
+	return empty, nil
 }
 
 // isEmpty reads a copy of the database in a folder, because a running relay locks the file. A damaged one is not empty.
