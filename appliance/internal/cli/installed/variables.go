@@ -131,8 +131,3 @@ func IsSecret(name, value string) bool {
 	secrecy := secrecies()[name]
 	return secrecy == "secret" && value != "" || secrecy == "password" && strings.ContainsAny(value, "@?")
 }
-
-// IsPrivate is like IsSecret, and also reports true for setup codes, which stay out of an unencrypted backup.
-func IsPrivate(name, value string) bool {
-	return IsSecret(name, value) || secrecies()[name] == "codes" && value != ""
-}

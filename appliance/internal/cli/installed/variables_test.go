@@ -9,22 +9,22 @@ import (
 
 func TestTheRowOfASettingSaysWhatIsSecret(t *testing.T) {
 	for _, tt := range []struct {
-		name, value             string
-		masked, secret, private bool
+		name, value    string
+		masked, secret bool
 	}{
-		{"HOLDMAIL_ALERT_URL", "https://push.example/topic", true, true, true},
-		{"HOLDMAIL_HEARTBEAT_URL", "https://beat.example/id", true, true, true},
-		{"HOLDMAIL_ALERT_URL", "", true, false, false},
-		{"ARCHON_REDIS_URL", "redis://host", true, false, false},
-		{"ARCHON_REDIS_URL", ":word@host:6379", true, true, true},
-		{"ARCHON_REDIS_URL", "/run/redis.sock?password=word", true, true, true},
-		{"CONCH_RELAY_SETUP", "hm1.KEY.HASH", true, false, true},
-		{"HOLDMAIL_ACME_EMAIL", "ann@example.org", false, false, false},
-		{"OTHER", "ann@example.org", false, false, false},
+		{"HOLDMAIL_ALERT_URL", "https://push.example/topic", true, true},
+		{"HOLDMAIL_HEARTBEAT_URL", "https://beat.example/id", true, true},
+		{"HOLDMAIL_ALERT_URL", "", true, false},
+		{"ARCHON_REDIS_URL", "redis://host", true, false},
+		{"ARCHON_REDIS_URL", ":word@host:6379", true, true},
+		{"ARCHON_REDIS_URL", "/run/redis.sock?password=word", true, true},
+		{"CONCH_RELAY_SETUP", "hm1.KEY.HASH", true, false},
+		{"HOLDMAIL_ACME_EMAIL", "ann@example.org", false, false},
+		{"OTHER", "ann@example.org", false, false},
 	} {
-		masked, secret, private := IsMasked(tt.name), IsSecret(tt.name, tt.value), IsPrivate(tt.name, tt.value)
-		if masked != tt.masked || secret != tt.secret || private != tt.private {
-			t.Errorf("%s=%s is masked %t, secret %t, private %t; want %t, %t, %t", tt.name, tt.value, masked, secret, private, tt.masked, tt.secret, tt.private)
+		masked, secret := IsMasked(tt.name), IsSecret(tt.name, tt.value)
+		if masked != tt.masked || secret != tt.secret {
+			t.Errorf("%s=%s is masked %t, secret %t; want %t, %t", tt.name, tt.value, masked, secret, tt.masked, tt.secret)
 		}
 	}
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/operator/backups"
 	"github.com/holdmail/holdmail/appliance/internal/operator/recovery"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
+	"github.com/holdmail/holdmail/appliance/internal/operator/wholebackup"
 	"github.com/holdmail/holdmail/appliance/internal/relay/server"
 	"github.com/holdmail/holdmail/appliance/internal/settings/relayfile"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -66,7 +67,6 @@ func (b Backup) Run(ctx context.Context, version cli.Version) error {
 	if err := b.Candidates().CheckTakenOver(); err != nil && b.Nightly {
 		return err
 	}
-	warnOfKeyAsFile(b.File)
 	// A reader that has gone, such as ssh, must cause an error instead of killing the command.
 	brokenPipe := make(chan os.Signal, 1)
 	signal.Notify(brokenPipe, syscall.SIGPIPE)
@@ -77,6 +77,9 @@ func (b Backup) Run(ctx context.Context, version cli.Version) error {
 }
 
 func (b Backup) run(ctx context.Context, version cli.Version) (err error) {
+	if publicKeyForm().MatchString(b.File) || wholebackup.HasRecoveryKey(b.File) {
+		return errors.New("a key cannot be the name of a backup: to encrypt for several keys, write --recipient KEY --recipient KEY")
+	}
 	if b.keys, err = publicKeys(b.Recipient); err != nil {
 		return err
 	}
@@ -125,9 +128,7 @@ func (b Backup) save(ctx context.Context, relay foundRelay, to *backups.File) er
 	fmt.Printf("%s (%s)\n", path, spelling.SizeText(bytes))
 	cli.WarnIfReadable(path)
 	cli.WarnIfInMemory(path, "the backup")
-	if paths.SameDisk(relay.folder, path) {
-		fmt.Fprintln(os.Stderr, "It is on the same disk as the mail, so keep a copy elsewhere.")
-	}
+	adviseOnDisk(relay.folder, path)
 	printMissing(relay.folder, b.NamedFile())
 	if err := relay.saved(ctx, bytes); err != nil {
 		return err
@@ -149,14 +150,7 @@ func (b Backup) print(ctx context.Context, relay foundRelay) error {
 	return relay.saved(ctx, bytes)
 }
 
-var publicKeyForm = lazy.Regexp(`^age1[a-z0-9]{58,}$`)
-
-// warnOfKeyAsFile warns if the name of a backup is an age public key, as after --recipient KEY KEY.
-func warnOfKeyAsFile(file string) {
-	if publicKeyForm().MatchString(file) {
-		cli.Warn("%.70s is a public key, but is taken as the name of the backup; to encrypt for several keys, write --recipient KEY --recipient KEY", file)
-	}
-}
+var publicKeyForm = lazy.Regexp(`(?i)^age1[a-z0-9]{58,}$`)
 
 // foundRelay is a relay on this machine.
 type foundRelay struct {
@@ -278,9 +272,22 @@ func userFolderText(c config.Config) string {
 	return text + "."
 }
 
-// adviseOnUserFolder goes with identityAdvice.
-func adviseOnUserFolder(c config.Config) {
-	fmt.Fprintln(os.Stderr, userFolderText(c), "Back that folder up too.")
+// advise prints what holds for every backup, but only at a terminal: cron would mail it each night.
+func advise(text string) {
+	if cli.IsTerminal(os.Stderr) {
+		fmt.Fprintln(os.Stderr, text)
+	}
+}
+
+func adviseOnDisk(dataFolder, backup string) {
+	if paths.SameDisk(dataFolder, backup) {
+		advise("It is on the same disk as the mail, so keep a copy elsewhere.")
+	}
+}
+
+// userAdvice says what no backup of a relay with the settings c has.
+func userAdvice(c config.Config) string {
+	return identityAdvice + "\n" + userFolderText(c) + " Back that folder up too."
 }
 
 // errNotRestorable begins an error whose details may name mailboxes and hooks.

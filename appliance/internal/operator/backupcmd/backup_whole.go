@@ -48,7 +48,7 @@ func publicKeys(recipients []string) (keys []wholebackup.PublicKey, err error) {
 		}
 		keys = append(keys, key)
 	}
-	return keys, nil
+	return keys, wholebackup.CheckKeys(keys)
 }
 
 func (f wholeFlags) given() bool {
@@ -252,9 +252,7 @@ func (w *wholeBackup) save(ctx context.Context, file *backups.File, dataFolder s
 		cli.WarnIfReadable(path)
 	}
 	cli.WarnIfInMemory(path, "the backup")
-	if paths.SameDisk(dataFolder, path) {
-		fmt.Fprintln(os.Stderr, "It is on the same disk as the mail, so keep a copy elsewhere.")
-	}
+	adviseOnDisk(dataFolder, path)
 	return size, nil
 }
 
@@ -266,8 +264,7 @@ type untilDone struct{ ctx context.Context }
 func (u untilDone) Write(p []byte) (int, error) { return len(p), u.ctx.Err() }
 
 func (w *wholeBackup) printMissing(c config.Config) {
-	fmt.Fprintln(os.Stderr, identityAdvice) // both precede the list, because firstBackup repeats all that follows its title
-	adviseOnUserFolder(c)
+	advise(userAdvice(c))
 	if len(w.Manifest.Missing) > 0 {
 		fmt.Fprintln(os.Stderr, notInBackup)
 	}
@@ -275,7 +272,7 @@ func (w *wholeBackup) printMissing(c config.Config) {
 		fmt.Fprintf(os.Stderr, "  %s (%s)\n", terminal.Text(m.What), terminal.Text(m.Why))
 	}
 	if w.keys == nil {
-		fmt.Fprintln(os.Stderr, "The backup is not encrypted. To save secrets, use --recipient"+forService(", or the key of holdmail setup --backups", "")+".")
+		advise("The backup is not encrypted. To save secrets, use --recipient" + forService(", or the key of holdmail setup --backups", "") + ".")
 	}
 }
 

@@ -248,7 +248,7 @@ func (s *restoration) resumeBackups(ctx context.Context) error {
 		return enableNightly(ctx, present)
 	}
 	for _, key := range dropped {
-		s.note("the public key %s for backups, because its recovery key was not given: add it with holdmail setup --backups --recipient", key)
+		s.note("the public key %s for backups, because its recovery key was not given: add it with holdmail setup --backups --recipient", key.Short())
 	}
 	if n.Folder == "" || n.Keys == nil {
 		s.note("the nightly backups: run sudo holdmail setup --backups FOLDER")

@@ -93,8 +93,7 @@ func (f NightlyFlags) SetUpBackups(ctx context.Context, s relaycli.ServiceSettin
 		return fmt.Errorf("%w\nfix that and run this again: %s", cli.Interrupted(ctx, err), f.keyAfterFailure(made))
 	}
 	cli.WarnIfInMemory(n.Folder, "the backups")
-	fmt.Println(identityAdvice)
-	adviseOnUserFolder(relay.Config)
+	fmt.Println(userAdvice(relay.Config))
 	fmt.Printf("A backup is made every night, and the newest %d stay. On a new machine, install holdmail and run:\n\n    sudo holdmail restore %s\n", n.Keep, terminal.ShellWord(n.Folder))
 	return nil
 }
@@ -147,14 +146,14 @@ func (f NightlyFlags) backupFolder(relay wholeRelay, named string) (folder, disk
 // before anything is encrypted for it.
 func (f NightlyFlags) chooseKeys(old []wholebackup.PublicKey) (keys []wholebackup.PublicKey, made []wholebackup.RecoveryKey, err error) {
 	if f.Recipient == nil && !f.NewKey && old != nil {
-		fmt.Printf("The recovery key stays: its public key is %s. If you have lost it, run this with --new-key.\n", old[0])
+		fmt.Printf("The recovery key stays: its public key is %s. If you have lost it, run this with --new-key.\n", old[0].Short())
 		return old, nil, nil
 	}
 	if old != nil && !slices.Equal(old, f.Recipient) {
 		fmt.Println("The key changes. Keep the old one as long as there are backups from before today.")
 	}
 	if f.Recipient != nil {
-		return f.Recipient, nil, nil
+		return f.Recipient, nil, wholebackup.CheckKeys(f.Recipient)
 	}
 	if outputIsDiscarded() {
 		return nil, nil, errors.New("the recovery key is shown only once, but the output is discarded: keep the output, or use --recipient")

@@ -166,8 +166,6 @@ func (g *gatherer) credential() {
 	text, err := g.relay.credential(credentialName)
 	switch {
 	case errors.Is(err, errNoCredential):
-	case !g.secrets:
-		g.miss(what, secret)
 	case err != nil:
 		g.fail(what, err)
 	default:
@@ -208,7 +206,7 @@ func settingsWithoutSecrets(text string) (public string, omitted []string) {
 		value := all[name]
 		switch {
 		case value == "":
-		case installed.IsPrivate(name, value) || !slices.Contains(known, name) || secretValue().MatchString(value) && name != ownersVariable:
+		case installed.IsSecret(name, value) || !slices.Contains(known, name) || secretValue().MatchString(value) && name != ownersVariable:
 			omitted = append(omitted, name)
 		default:
 			public = envfile.SetVariable(public, name, value)

@@ -144,7 +144,7 @@ func (r Relay) PlanTakeover() (Plan, error) {
 	// The user's umask hides the file. The service's is private only for its content, so that commands work without sudo.
 	g.Manifest.PrivateSettings = false
 	for name, value := range installed.FileVariables(r.Settings) {
-		if installed.IsPrivate(name, value) {
+		if installed.IsSecret(name, value) {
 			g.Manifest.PrivateSettings = true
 		}
 	}

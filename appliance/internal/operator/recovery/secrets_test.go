@@ -50,15 +50,10 @@ func withAuthority(path string) (r Relay) {
 func TestOnlyAnEncryptedBackupHasSecrets(t *testing.T) {
 	const text = "open-sesame"
 	file := writeFile(t, installed.Path("/etc/credstore"), "codes", text)
-	writeFile(t, installed.Path(credentialFolder), credentialName, text)
 	for name, r := range map[string]Relay{
 		"a key":                   withKey(file),
 		"a certificate and a key": withAuthority(writeFile(t, t.TempDir(), "both", "PRIVATE KEY "+text)),
 		"a drop-in":               withDropIn(t, "ExecStartPre=/bin/unlock "+text),
-		"a credential in place":   withDropIn(t, "SetCredential=relay-setup:"+text),
-		"a credential by path":    withDropIn(t, "LoadCredential=relay-setup:"+file),
-		"a credential by name":    withDropIn(t, "LoadCredential=relay-setup:codes"),
-		"an encrypted credential": withDropIn(t, "LoadCredentialEncrypted=relay-setup"),
 	} {
 		r.Config.DataFolder = t.TempDir()
 		for _, encrypted := range []bool{true, false} {
@@ -67,6 +62,24 @@ func TestOnlyAnEncryptedBackupHasSecrets(t *testing.T) {
 			if err != nil || has != encrypted || (c.Manifest.Missing == nil) != encrypted {
 				t.Errorf("%s, encrypted %v: saved = %v, missing %v, %v; want saved = %[2]v", name, encrypted, has, c.Manifest.Missing, err)
 			}
+		}
+	}
+}
+
+func TestAnUnencryptedBackupHasTheSetupCodes(t *testing.T) {
+	const code = "hm1.KEY.HASH"
+	file := writeFile(t, installed.Path("/etc/credstore"), "codes", code)
+	writeFile(t, installed.Path(credentialFolder), credentialName, code)
+	for name, r := range map[string]Relay{
+		"a setting":               {Settings: setupVariable + "=" + code + "\n"},
+		"a credential in place":   withDropIn(t, "SetCredential=relay-setup:"+code),
+		"a credential by path":    withDropIn(t, "LoadCredential=relay-setup:"+file),
+		"a credential by name":    withDropIn(t, "LoadCredential=relay-setup:codes"),
+		"an encrypted credential": withDropIn(t, "LoadCredentialEncrypted=relay-setup"),
+	} {
+		r.Config.DataFolder = t.TempDir()
+		if c, err := r.Gather(false); err != nil || !strings.Contains(fmt.Sprintf("%s", c.Files), code) {
+			t.Errorf("%s: the backup has %s, %v; want the code", name, c.Files, err)
 		}
 	}
 }
@@ -146,15 +159,15 @@ func TestATakeoverNeedsEachKey(t *testing.T) {
 	}
 }
 
-func TestSetupCodesEndUpInPrivateSettings(t *testing.T) {
+func TestSetupCodesEndUpInTheSettings(t *testing.T) {
 	key, err := seal.NewKey(false)
 	must(t, err)
 	code := key.Setup().Code()
 	takenOver, err := Relay{Settings: setupVariable + "=" + code + "\n"}.PlanTakeover()
 	must(t, err)
 	for _, p := range []Plan{takenOver, plan(t, wholebackup.Manifest{}, map[string]string{settingsEntry: "", credentialEntry: code})} {
-		if !p.Private || !strings.Contains(p.Settings, code) {
-			t.Errorf("Private = %v for the settings %q, want true and the code", p.Private, p.Settings)
+		if !strings.Contains(p.Settings, code) {
+			t.Errorf("the settings are %q, want the code", p.Settings)
 		}
 	}
 }

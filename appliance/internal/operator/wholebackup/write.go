@@ -53,8 +53,7 @@ func Write(to io.Writer, m Manifest, files Files, database io.ReadSeeker, keys [
 func encrypt(to io.Writer, keys []PublicKey) (io.WriteCloser, error) {
 	var recipients []age.Recipient
 	for _, key := range keys {
-		//lint:ignore SA1019 the recovery keys that users keep are X25519 keys
-		r, err := age.ParseX25519Recipient(string(key))
+		r, err := key.recipient()
 		if err != nil {
 			return nil, err
 		}
