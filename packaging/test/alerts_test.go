@@ -38,3 +38,18 @@ func TestAServiceThatCannotStartPostsEachCauseOnce(t *testing.T) {
 		b.run(t, "cat /root/posts; grep 'Problem: the relay cannot start: its settings are wrong' /root/posts; test $(grep -c 'Problem: the relay cannot start' /root/posts) = 2")
 	})
 }
+
+func TestAFailingDeployAlertsTheOwnerOfTheRelay(t *testing.T) {
+	t.Parallel()
+	b := boot(t, "bookworm")
+	install(t, b)
+	b.write(t, "root/push.pl", pushService)
+	b.run(t, "systemd-run --quiet perl /root/push.pl")
+	ann := pairAnn(t, b, unpackHere+"sh install.sh --pull")
+	url := ann(`printf '#!/bin/sh\nexit 1\n' >deploy; chmod +x deploy; echo HOLDMAIL_PULL_TRY_FOR=0 >>.config/holdmail/pull.env; holdmail hook new site --to ./deploy 2>hints`)
+	ann("holdmail setup --pull; holdmail doctor home | grep '^hint .*no URL for alerts'")
+	ann("sudo holdmail setup --alerts http://127.0.0.1:8080/topic; stat -c %U.%a .config/holdmail/pull.env | grep -x ann.600")
+	b.await(t, recovery, "/bin/busybox wget -qO- --post-data push "+url)
+	b.await(t, 7*time.Minute, "grep -A 3 '^holdmail pull' /root/posts | grep site")
+	ann("sudo holdmail config unset HOLDMAIL_ALERT_URL; ! grep ^HOLDMAIL_ALERT_URL .config/holdmail/pull.env")
+}

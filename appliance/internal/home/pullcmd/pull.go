@@ -42,9 +42,9 @@ type Pull struct {
 	LogMax    flagtype.Size `placeholder:"SIZE" default:"256mb" env:"HOLDMAIL_PULL_LOG_MAX" help:"Maximum size of the log of deliveries; the default is ${default}. Deliveries that have failed are removed last, and those that wait for a program never."`
 	LogDays   logAge        `placeholder:"DAYS" env:"HOLDMAIL_PULL_LOG_DAYS" help:"How long a delivery stays in the log, in days or as a duration; the default is 7, and no limit for a failure that you may want to replay."`
 	LedgerMax flagtype.Size `placeholder:"SIZE" default:"32mb" env:"HOLDMAIL_PULL_LEDGER_MAX" help:"Maximum size of the ledger, which remembers the deliveries that a program has had, so that none runs twice. Each takes about 130 bytes; the default is ${default}."`
-	AlertURL  string        `placeholder:"URL" env:"HOLDMAIL_ALERT_URL" help:"URL that gets a POST for each problem that holdmail doctor home finds, such as an ntfy topic. Keep this URL secret."`
-	Once      bool          `help:"Fetch what waits at the relay, pass it to the programs, and exit."`
-	Offline   bool          `hidden:"" help:"Only hand over what waits on this computer."`
+	alertFlags
+	Once    bool `help:"Fetch what waits at the relay, pass it to the programs, and exit."`
+	Offline bool `hidden:"" help:"Only hand over what waits on this computer."`
 
 	only []uint64 // is as in pull.Pull
 }
@@ -112,10 +112,7 @@ func (c Pull) Validate() error {
 	case c.LedgerMax < 64<<10:
 		return errors.New("--ledger-max: want at least 65536 bytes")
 	}
-	if err := settings.CheckAlertURL(c.AlertURL); err != nil {
-		return fmt.Errorf("--alert-url: %w", err)
-	}
-	return nil
+	return c.alertFlags.check()
 }
 
 // Replay is Run for the deliveries with these numbers. c must have Once and Offline.

@@ -365,6 +365,7 @@ func (c Pull) report(computer home.Computer, p *pull.Pull, log *slog.Logger) *st
 		r.latest.Settings = path
 	}
 	r.latest.Target, r.latest.SearchPath, r.latest.Timeout = c.To, c.InheritedPath(), time.Duration(c.Timeout)
+	r.latest.Alerts = c.AlertURL != ""
 	r.latest.Restricted = service.Restricted()
 	if !c.Once {
 		r.latest.Started = time.Now()

@@ -139,7 +139,7 @@ func (f *settingsFile) checkValue(e envfile.Entry) error {
 	switch {
 	case isProxy(e.Name):
 		return f.errorAt(e, checkProxy(e.Name, e.Value))
-	case config.IsSecretURL(e.Name):
+	case config.IsSecretURL(e.Name), e.Name == HeartbeatVariable:
 		return f.errorAt(e, CheckAlertURL(e.Value))
 	case e.Name == RelayVariable, e.Name == ownPrefix+"TO" && !strings.HasPrefix(e.Value, "exec:"):
 		if err := spelling.CheckURL(cli.CompleteOnion(e.Value)); err != nil {

@@ -17,7 +17,7 @@ import (
 
 // isProxy reports whether a variable names a proxy.
 func isProxy(name string) bool {
-	return slices.Contains(proxiesForRelay(), name) || name == "HTTP_PROXY" || name == "http_proxy"
+	return slices.Contains(proxiesForRelay(), name) || slices.Contains([]string{AlertSocksVariable, "HTTP_PROXY", "http_proxy"}, name)
 }
 
 // proxiesForRelay returns the variables that name a proxy for the calls to the relay.
@@ -46,7 +46,7 @@ func (f *settingsFile) mayHideProxy(p envfile.Problem) bool {
 // checkProxy returns an error unless a variable has the address of a proxy. Go connects directly if it cannot parse one.
 // The error does not quote the value, which may have a password.
 func checkProxy(name, value string) error {
-	if name == SocksVariable {
+	if name == SocksVariable || name == AlertSocksVariable {
 		return CheckSocks(value)
 	}
 	if strings.EqualFold(name, "ALL_PROXY") {

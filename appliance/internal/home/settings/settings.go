@@ -23,11 +23,13 @@ const ownPrefix = "HOLDMAIL_PULL_"
 
 // The variables that some commands read or check without a flag for them.
 const (
-	RelayVariable   = ownPrefix + "RELAY"
-	KeyVariable     = ownPrefix + "KEY"
-	SocksVariable   = ownPrefix + "SOCKS"
-	LogDaysVariable = ownPrefix + "LOG_DAYS"
-	alertVariable   = "HOLDMAIL_ALERT_URL"
+	RelayVariable      = ownPrefix + "RELAY"
+	KeyVariable        = ownPrefix + "KEY"
+	SocksVariable      = ownPrefix + "SOCKS"
+	LogDaysVariable    = ownPrefix + "LOG_DAYS"
+	AlertVariable      = "HOLDMAIL_ALERT_URL"
+	AlertSocksVariable = ownPrefix + "ALERT_SOCKS"
+	HeartbeatVariable  = ownPrefix + "HEARTBEAT_URL"
 )
 
 // Settings is part of each command of the home computer. It finds the files of a user, and makes the command use the
@@ -41,7 +43,7 @@ type Settings struct {
 }
 
 // isOwn reports whether a variable stands for a flag of these commands. The one for alerts has the same name as at the relay.
-func isOwn(name string) bool { return strings.HasPrefix(name, ownPrefix) || name == alertVariable }
+func isOwn(name string) bool { return strings.HasPrefix(name, ownPrefix) || name == AlertVariable }
 
 // BeforeResolve reads the file. A flag wins over the environment, and that over the file. It returns an error if the
 // command could miss its proxy.

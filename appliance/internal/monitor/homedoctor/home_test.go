@@ -67,7 +67,7 @@ func newHome(t testing.TB) *home {
 	return &home{
 		key: k, setup: k.Setup(), keyID: k.Setup().KeyID(), status: http.StatusOK, depth: 79, bytes: 799,
 		hooks: []pull.Hook{{}}, files: files,
-		pull: &homedoctor.PullStatus{Updated: now, LedgerBytes: 79, LedgerMax: 100, Settings: files.Settings, Started: now.Add(time.Second)},
+		pull: &homedoctor.PullStatus{Updated: now, LedgerBytes: 79, LedgerMax: 100, Settings: files.Settings, Started: now.Add(time.Second), Alerts: true},
 	}
 }
 
@@ -606,4 +606,13 @@ func TestTheAdvisedReplayForARemovedHookEndsItsReport(t *testing.T) {
 		h.failed = append(h.failed, e)
 	}
 	doctortest.WantOnly(t, h.check(t), "set aside: 1", "replay 7 --to TARGET")
+}
+
+func TestAPullWithoutAlertsGetsAHint(t *testing.T) {
+	h := newHome(t)
+	h.pull.Alerts = false
+	found := h.check(t)
+	if last := found[len(found)-1]; len(doctortest.Wrong(found)) > 0 || !strings.Contains(last.Hint, "set HOLDMAIL_ALERT_URL in "+h.files.Settings) {
+		t.Errorf("got %+v, want only a hint to set the URL", found)
+	}
 }

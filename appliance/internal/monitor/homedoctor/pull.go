@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/status"
+
 	"github.com/holdmail/holdmail/appliance/internal/hooks/hookage"
 	"github.com/holdmail/holdmail/appliance/internal/hooks/signature"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
@@ -29,6 +31,8 @@ type PullStatus struct {
 	Timeout time.Duration `json:"timeout,omitempty"`
 	// HooksError says why it cannot read the hooks, and so serves those that it had before.
 	HooksError string `json:"hooksError,omitempty"`
+	// Alerts means that it has a URL for alerts.
+	Alerts bool `json:"alerts,omitempty"`
 	// AlertError says why its last alert has failed, at the time AlertFailed. It is empty after one that has arrived.
 	AlertError  string    `json:"alertError,omitempty"`
 	AlertFailed time.Time `json:"alertFailed,omitzero"`
@@ -116,6 +120,13 @@ func (f *findings) pullHooks(h Computer, s *PullStatus) {
 }
 
 func (f *findings) homeAlerts(h Computer, s PullStatus) {
+	if !s.Alerts && !s.Started.IsZero() {
+		advice := "set HOLDMAIL_ALERT_URL in " + h.Files.Settings
+		if h.Installation == status.SystemService {
+			advice += ", or run " + h.Installation.Command("setup") + ", which gives it the relay's"
+		}
+		f.Hint(advice, "holdmail pull has no URL for alerts, so nobody is told when a program fails")
+	}
 	if s.AlertError != "" {
 		f.Wrong(problemkind.AlertFailed, "check HOLDMAIL_ALERT_URL in "+h.Files.Settings+"; the next alert that arrives clears this, and so does holdmail doctor --dismiss",
 			"holdmail pull could not send an alert at %s: %s", s.AlertFailed.Local().Format(time.DateTime), s.AlertError).LastAt(s.AlertFailed)

@@ -21,6 +21,8 @@ import (
 type Watch struct {
 	AlertURL     string // without it, Check is not called
 	HeartbeatURL string // gets a GET every five minutes; may be ""
+	// Alive, if not nil, reports whether a heartbeat may be sent.
+	Alive func(ctx context.Context) bool
 
 	TorProxy string // host and port of Tor's SOCKS5 proxy, for onion URLs; may be ""
 	FindTor  bool   // without TorProxy, Tor is looked for as an outgoing.Rule says
@@ -55,7 +57,7 @@ func (w Watch) Once(ctx context.Context) error { return w.watcher().Once(ctx, ti
 func (w Watch) watcher() *alert.Watcher {
 	way := push.Rule{TorProxy: w.TorProxy, FindTor: w.FindTor, OnlyTor: w.OnlyTor, Proxy: w.Proxy}
 	return alert.New(alert.Options{
-		AlertURL: w.AlertURL, HeartbeatURL: w.HeartbeatURL, Way: way,
+		AlertURL: w.AlertURL, HeartbeatURL: w.HeartbeatURL, Alive: w.Alive, Way: way,
 		StateFile: w.StateFile, Name: w.Name, OtherKinds: true, Check: w.check, Log: w.Log, Posted: w.Posted,
 	})
 }

@@ -1,6 +1,7 @@
-// Package localpull finds the holdmail pull of the user who sets a relay up, and makes it follow that relay to another port.
+// Package localpull finds the holdmail pull of the user who sets a relay up, makes it follow that relay to another port,
+// and gives it the relay's URL for alerts.
 //
-// It writes no file itself: holdmail pair does, with that user's rights. It knows nothing of other users.
+// It reads and writes only with that user's rights, and knows nothing of other users.
 package localpull
 
 import (
@@ -32,25 +33,37 @@ import (
 // Pull is the holdmail pull of one user. It need not be running.
 type Pull struct {
 	account *user.User
+	ids     syscall.Credential
+	file    envfile.File // pull.env
 	relay   url.URL
 }
 
 // Find returns the pull of the user who has called sudo, or else of this process's user. It reports whether that user's
 // pull.env names the port of a relay.
 func Find(relay config.Config) (Pull, bool) {
-	account, err := user.Lookup(service.Caller())
-	if err != nil {
-		return Pull{}, false
+	p, ok := read(service.Caller())
+	return p, ok && p.calls(relay)
+}
+
+// read returns the pull of a user, and reports whether its settings name a relay.
+func read(name string) (p Pull, ok bool) {
+	var err error
+	if p.account, err = user.Lookup(name); err != nil {
+		return p, false
 	}
-	p := Pull{account: account}
+	if p.ids, err = installed.IDs(p.account); err != nil {
+		return p, false
+	}
 	path, _ := cli.DefaultFile("", "pull.env") // without a home folder, there is no file
 	if p.isOfAnotherUser() {
 		path = p.inHome(".config/holdmail/pull.env")
 	}
-	file, _ := envfile.Read(path) // a file that cannot be read names no relay
-	saved, _ := file.Lookup(settings.RelayVariable)
-	err = p.relay.UnmarshalBinary([]byte(saved.Value))
-	return p, err == nil && p.calls(relay)
+	err = installed.AsUser(p.ids, func() (err error) {
+		p.file, err = envfile.Read(path)
+		return err
+	})
+	saved, _ := p.file.Lookup(settings.RelayVariable)
+	return p, err == nil && p.relay.UnmarshalBinary([]byte(saved.Value)) == nil
 }
 
 func (p Pull) isOfAnotherUser() bool { return p.account.Uid != strconv.Itoa(os.Geteuid()) }
@@ -107,15 +120,13 @@ func (p Pull) Follow(ctx context.Context, relay config.Config) error {
 
 // save returns the output of holdmail pair, which has the setup code.
 func (p Pull) save(ctx context.Context, address string) (string, error) {
-	program, errProgram := os.Executable()
-	uid, errUser := strconv.ParseUint(p.account.Uid, 10, 32)
-	gid, errGroup := strconv.ParseUint(p.account.Gid, 10, 32)
-	if err := errors.Join(errProgram, errUser, errGroup); err != nil {
+	program, err := os.Executable()
+	if err != nil {
 		return "", err
 	}
 	pair := exec.CommandContext(ctx, program, "pair", "--show", "--relay", address) // with --show, it creates no key
 	if p.isOfAnotherUser() {
-		pair.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}}
+		pair.SysProcAttr = &syscall.SysProcAttr{Credential: &p.ids}
 		pair.Dir, pair.Env = "/", []string{"HOME=" + p.inHome("")}
 	}
 	out, err := pair.CombinedOutput()

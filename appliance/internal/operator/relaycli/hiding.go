@@ -2,6 +2,11 @@ package relaycli
 
 import (
 	"cmp"
+	"context"
+
+	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/home/service"
+	"github.com/holdmail/holdmail/appliance/internal/operator/localpull"
 
 	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
@@ -39,3 +44,11 @@ func HidingWarnings(before, after config.Config) (all []string) {
 
 // MeansToHide reports whether the relay's only outside address is an onion, and the owner has not turned the hiding off.
 func MeansToHide(t status.Tor) bool { return t.HidesIP || t.Remedy != "" }
+
+// Changed returns what follows each change of a relay's settings, for installed.Change.Made.
+func Changed(ctx context.Context) func(before, after config.Config) {
+	return func(before, after config.Config) {
+		cli.WarnEach(HidingWarnings(before, after))
+		localpull.ShareAlerts(ctx, service.Caller(), before, after)
+	}
+}

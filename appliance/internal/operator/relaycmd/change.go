@@ -57,7 +57,7 @@ func applyChange(ctx context.Context, relay installed.Relay, c installed.Change)
 	}
 	ctx, stop := cli.UntilHangup(ctx) // a lost SSH connection must not leave an untested change
 	defer stop()
-	c.Made = func(before, after config.Config) { cli.WarnEach(relaycli.HidingWarnings(before, after)) }
+	c.Made = relaycli.Changed(ctx)
 	after, err := relay.Apply(ctx, c)
 	if err != nil {
 		return after.Config, cli.AsRoot(err)

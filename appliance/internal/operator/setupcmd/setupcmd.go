@@ -18,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/operator/backupcmd"
 	"github.com/holdmail/holdmail/appliance/internal/operator/datacmd"
 	"github.com/holdmail/holdmail/appliance/internal/operator/guide"
+	"github.com/holdmail/holdmail/appliance/internal/operator/localpull"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycmd"
 	"github.com/holdmail/holdmail/appliance/status"
@@ -43,6 +44,7 @@ func (s Setup) Run(ctx context.Context, line *kong.Context) error {
 		return s.change(ctx)
 	}
 	if cli.IsTerminal(os.Stdin) && cli.IsTerminal(os.Stdout) {
+		s.shareAlerts(ctx, service.Caller())
 		return guide.Run(ctx, s.ServiceSettings)
 	}
 	line.Stdout = os.Stderr
@@ -81,6 +83,7 @@ func (s Setup) change(ctx context.Context) error {
 	case s.Pull != "" && !installed.SystemdRuns():
 		return fmt.Errorf("the service needs systemd, which this machine does not run: run %s in another terminal, and leave it running", service.StartCommand())
 	case s.Pull != "":
+		s.shareAlerts(ctx, s.Pull)
 		return service.Install(ctx, s.Pull)
 	case !installed.SystemdRuns():
 		return errors.New("this machine does not run systemd: stop the relay, move its data folder, and set HOLDMAIL_DATA to the new place")
@@ -88,4 +91,11 @@ func (s Setup) change(ctx context.Context) error {
 		return errors.New("run this as root (sudo)")
 	}
 	return datacmd.MoveMail(ctx, s.Data, s.EnvFile)
+}
+
+// shareAlerts gives a user's pull the URL for alerts of the relay on this machine, if the caller may read its settings.
+func (s Setup) shareAlerts(ctx context.Context, user string) {
+	if relay, err := s.Installation().WithoutCallerEnv().Load(); err == nil {
+		localpull.ShareAlerts(ctx, user, relay.Config, relay.Config)
+	}
 }

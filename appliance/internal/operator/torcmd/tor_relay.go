@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdmail/holdmail/appliance/config"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
@@ -44,7 +43,7 @@ func (s Setup) changeRelay(ctx context.Context, relay installed.Relay, site *Sit
 	// An earlier run may have been interrupted before the restart.
 	outdated := site.managed() && relay.HasService() && (torhost.CheckTarget(target, site.owner()) != nil || !torhost.OpenedSince(target, files...))
 	if changed || outdated {
-		change.Made = func(before, after config.Config) { cli.WarnEach(relaycli.HidingWarnings(before, after)) }
+		change.Made = relaycli.Changed(ctx)
 		if _, err := relay.Apply(ctx, change); err != nil {
 			return err
 		}

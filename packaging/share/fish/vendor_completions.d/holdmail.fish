@@ -357,6 +357,8 @@ complete -c holdmail -n '__holdmail_has pull' -l log-max -x -d 'Maximum size of 
 complete -c holdmail -n '__holdmail_has pull' -l log-days -x -d 'How long a delivery stays in the log, in days or as a duration'
 complete -c holdmail -n '__holdmail_has pull' -l ledger-max -x -d 'Maximum size of the ledger, which remembers the deliveries that a program has had, so that none runs twice'
 complete -c holdmail -n '__holdmail_has pull' -l alert-url -x -d 'URL that gets a POST for each problem that holdmail doctor home finds, such as an ntfy topic'
+complete -c holdmail -n '__holdmail_has pull' -l heartbeat-url -x -d 'URL that gets a GET every five minutes while pull can fetch, such as a check of Healthchecks'
+complete -c holdmail -n '__holdmail_has pull' -l alert-socks -x -d 'SOCKS5 proxy for alerts and heartbeats that leave your network'
 complete -c holdmail -n '__holdmail_has pull' -l once -d 'Fetch what waits at the relay, pass it to the programs, and exit'
 complete -c holdmail -n '__holdmail_has pull' -l offline -d 'Only hand over what waits on this computer'
 complete -c holdmail -n '__holdmail_has setup' -l data -r -F -d 'Move the relay'\''s mail to this folder, which may be on another disk'
