@@ -455,6 +455,7 @@ func (r *watchedRelay) startWithNode(address string) (stopNode, startNode func()
 	stop := serveAt(r.t, address, node)
 	r.config.NodeURL = "http://" + address
 	r.start()
+	waitUntil(r.t, "the relay has asked the node by itself", func() bool { return r.status().Node.Answered != nil })
 	stopNode = func() {
 		stop()
 		answer, err := r.home.client.Get(r.home.url + "/api/v1/did/did:cid:ann")

@@ -110,7 +110,7 @@ const nodeTestPause = 5 * time.Second
 // testDID is what a test looks up. It is well formed, so that the node asks its database.
 const testDID = "did:cid:bagaaieraaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 
-// watchNode tests the node after a call has failed, until it answers again. It returns when ctx ends.
+// watchNode tests the node whenever a test is due. It returns when ctx ends.
 func (a *Appliance) watchNode(ctx context.Context) {
 	if a.nodeCalls == nil {
 		return

@@ -19,9 +19,13 @@ import (
 const (
 	testTimeout   = 10 * time.Second
 	maxTestAnswer = 64 << 10 // bytes
+	// testInterval is the time between two tests of a node that seems well.
+	testInterval = time.Minute
+	// maxLimited is how long after its last answer a node counts as up, if a rate limit refuses all tests.
+	maxLimited = 10 * time.Minute
 )
 
-// errLimited is the result of a test that has met a rate limit, which may be a proxy's. It neither begins nor ends a problem.
+// errLimited is the result of a test that has met a rate limit, which may be a proxy's. It is no problem at first.
 var errLimited = errors.New("the node limits the rate of calls")
 
 // health is what the calls and the tests have shown about the node. Any client can make a call fail, so only a test
@@ -29,7 +33,8 @@ var errLimited = errors.New("the node limits the rate of calls")
 type health struct {
 	mu       sync.Mutex // guards the rest
 	answered time.Time
-	doubted  bool // a call has failed since the last test began
+	tested   time.Time // when the last test began
+	doubted  bool      // a call has failed since the last test began
 	problem  error
 }
 
@@ -48,15 +53,18 @@ func (h *health) called(succeeded bool) {
 func (h *health) beginTest() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	due := h.doubted || h.problem != nil
-	h.doubted = false
+	due := h.doubted || h.problem != nil || time.Since(h.tested) >= testInterval
+	if due {
+		h.doubted, h.tested = false, time.Now()
+	}
 	return due
 }
 
 func (h *health) endTest(problem error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if errors.Is(problem, errLimited) {
+	isRecent := h.answered.IsZero() || time.Since(h.answered) < maxLimited
+	if errors.Is(problem, errLimited) && isRecent {
 		return
 	}
 	if h.problem = problem; problem == nil {
@@ -72,8 +80,8 @@ func (a *API) State() (answered time.Time, problem error) {
 	return a.health.answered, a.health.problem
 }
 
-// Check tests the node if a call has failed since the last test, or if that test has failed. It looks up id as a
-// wallet would. The DID need not exist.
+// Check tests the node if a call has failed since the last test, if that test has failed, or if it is a minute old. It
+// looks up id as a wallet would. The DID need not exist.
 func (a *API) Check(ctx context.Context, id did.ID) {
 	if !a.health.beginTest() {
 		return

@@ -115,23 +115,34 @@ func TestOnlyAFailedTestIsAProblem(t *testing.T) {
 	}
 }
 
-func TestTheNodeIsTestedOnlyUntilItAnswers(t *testing.T) {
-	n := newWatchedNode(answers(200, "{}"), isDown)
-	want := func(when string, problem bool, tests int) {
-		t.Helper()
-		if got := n.check(t); (got != "") != problem || n.tests != tests {
-			t.Errorf("%s: %q after %d tests, want a problem = %t after %d", when, got, n.tests, problem, tests)
+func TestTheNodeIsTestedEachMinuteAndUntilItAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newWatchedNode(isDown, answers(200, unknownDID))
+		want := func(when string, problem bool, tests int) {
+			t.Helper()
+			if got := n.check(t); (got != "") != problem || n.tests != tests {
+				t.Errorf("%s: %q after %d tests, want a problem = %t after %d", when, got, n.tests, problem, tests)
+			}
 		}
-	}
-	n.call(t)
-	want("after a good call", false, 0)
-	n.onCall = isDown
-	n.call(t)
-	want("after a failed call", true, 1)
-	want("without a call", true, 2)
-	n.onTest = answers(429, "")
-	want("at a rate limit, which may be a proxy's", true, 3)
-	n.onTest = answers(200, unknownDID)
-	want("when the node is back", false, 4)
-	want("after that", false, 4)
+		want("at the start", false, 1)
+		n.onTest = isDown
+		want("right after that", false, 1)
+		n.call(t)
+		want("after a failed call", true, 2)
+		want("without a call", true, 3)
+		n.onTest = answers(429, "")
+		want("at a rate limit, which may be a proxy's", true, 4)
+		n.onTest = answers(200, unknownDID)
+		want("when the node is back", false, 5)
+		n.onTest = answers(429, "")
+		time.Sleep(testInterval)
+		want("at a short rate limit", false, 6)
+		time.Sleep(maxLimited)
+		want("at a long one", true, 7)
+		n.onTest = answers(200, unknownDID)
+		want("after it", false, 8)
+		n.onTest = isDown
+		time.Sleep(testInterval)
+		want("when it has died without a call", true, 9)
+	})
 }

@@ -117,11 +117,11 @@ func (t *text) services(s status.Snapshot) {
 			t.sample("holdmail_webhook_computer_deliveries", c.Deliveries, "key", c.Key)
 		}
 	}
-	if g := s.Gatekeeper; g != nil {
+	if g := s.Gatekeeper; isTested(g) {
 		t.gauge("holdmail_gatekeeper_up", "0 if the Gatekeeper did not answer the last request.", number(g.Problem == ""))
 	}
-	if n := s.Node; n != nil {
-		t.gauge("holdmail_node_up", "0 if the Archon node failed its last test.", number(n.Problem == ""))
+	if n := s.Node; isTested(n) {
+		t.gauge("holdmail_node_up", "1 if the Archon node has answered lately, and passed its last test.", number(n.Problem == ""))
 	}
 	if s.Tor != nil && s.Tor.Proxy != "" {
 		t.gauge("holdmail_tor_up", "1 if the relay can reach Tor.", number(s.Tor.ProxyProblem == ""))
@@ -163,3 +163,6 @@ func number(b bool) int64 {
 	}
 	return 0
 }
+
+// isTested reports whether a node or a Gatekeeper has answered or failed since the start.
+func isTested(g *status.Gatekeeper) bool { return g != nil && (g.Answered != nil || g.Problem != "") }

@@ -23,8 +23,8 @@ func full() status.Snapshot {
 		Store:         status.Store{File: "a", Messages: 12, Bytes: 3400, MaxBytes: 10_000, Oldest: &now, Disk: &status.Disk{FreeBytes: 99, FloorBytes: 32}},
 		Webhooks:      &status.Webhooks{Deliveries: 4},
 		Backup:        &status.Backup{Time: now},
-		Gatekeeper:    &status.Gatekeeper{},
-		Node:          &status.Gatekeeper{},
+		Gatekeeper:    &status.Gatekeeper{Answered: &now},
+		Node:          &status.Gatekeeper{Answered: &now},
 		Tor:           &status.Tor{Proxy: "127.0.0.1:9050", ProxyProblem: "refused"},
 		Certificates:  []status.Certificate{{Domain: "a.example", Expires: &now}, {Domain: "b.example"}},
 		Notifications: []status.Notifications{{Of: status.ListedURLs, Sent: 5, Failed: 3, Failing: 1}, {Of: status.ClientURLs, Failed: 9, Failing: 4}},
@@ -146,5 +146,14 @@ func TestTheDashboardShowsMetricsThatExist(t *testing.T) {
 		if !strings.Contains(string(format(full())), "\n# TYPE "+name+" ") {
 			t.Errorf("the dashboard shows %s, which does not exist", name)
 		}
+	}
+}
+
+func TestANodeIsNeitherUpNorDownBeforeItsFirstAnswerOrFailure(t *testing.T) {
+	if got := string(format(status.Snapshot{Node: &status.Gatekeeper{}, Gatekeeper: &status.Gatekeeper{}})); strings.Contains(got, "_up ") {
+		t.Errorf("the text has a metric for them:\n%s", got)
+	}
+	if got := string(format(status.Snapshot{Node: &status.Gatekeeper{Problem: "down"}})); !strings.Contains(got, "\nholdmail_node_up 0\n") {
+		t.Errorf("the text does not say that the node is down:\n%s", got)
 	}
 }
