@@ -46,7 +46,7 @@ func (c *Client) explainSignIn(ctx context.Context, id did.ID, err error) error 
 	case !ok:
 		return err
 	case refused.Status == http.StatusForbidden && refused.Message == posting.NotServed:
-		return signInError{answer: err, remedy: "its operator must run: " + c.command("mailbox allow "+string(id))}
+		return signInError{answer: err, remedy: "unless the key of this address may be stolen, its operator must run: " + c.command("mailbox allow "+string(id))}
 	case refused.Status == http.StatusServiceUnavailable && refused.Message == posting.Unresolved:
 		return c.explainUnresolved(ctx, id, err)
 	case refused.Status == http.StatusUnauthorized && refused.Message == verdict.BadSignature && id.Method() == "cid":

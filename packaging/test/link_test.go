@@ -49,6 +49,6 @@ dpkg -i $DIST/holdmail_amd64.deb; holdmail config set HOLDMAIL_PUBLIC_URL=http:/
 	s.ended("0", "    https://mail.example.org/to/ann\n\n█", "waits for 90 days", "holdmail inbox")
 	_, advice, _ := strings.Cut(screen.String(), "if that was this relay, get its mail with: ")
 	s.run(strings.Split(advice, "\n")[0], "| From the LAN")
-	s.run("sudo holdmail mailbox list", "*\ndid:peer:", " https://ntfy.sh/topic #/to/ann\n")
+	s.run("sudo holdmail mailbox list", "ann   https://mail.example.org/to/ann   nothing waits   notified\ndid:peer:", "The list has *")
 	s.run(`curl -fsSL -H 'Accept: text/html' https://mail.example.org/to/ann | grep -c '<textarea'`)
 }

@@ -63,7 +63,7 @@ dpkg -i $DIST/holdmail_amd64.deb`)
 	s.healthy("    https://new.example.org/to/ann\n")
 	s.run(advised(`holdmail read --relay https://new.*`), "| Before")
 	s.run(strings.TrimSuffix(advised(`sudo holdmail mailbox allow \S+ --notify URL`), "URL") + "http://127.0.0.1:82/topic")
-	s.run("sudo holdmail mailbox list >/dev/null", "short link: https://new.example.org/to/ann")
+	s.run("sudo holdmail mailbox list", "ann   https://new.example.org/to/ann")
 	s.run("sudo holdmail doctor || true", "https://new.example.org/to/ann leads to its form")
 
 	b.write(t, "etc/nginx/conf.d/strict.conf", `add_header Content-Security-Policy "default-src 'self'";`)

@@ -22,7 +22,8 @@ type Options struct {
 	Status func(context.Context) status.Snapshot
 	// Examine, if not nil, is like Status after a test of the store. withOwners says whether the caller may see DIDs.
 	Examine   func(ctx context.Context, withOwners bool) status.Snapshot
-	Link      func() (Link, error) // the error is for the operator
+	Link      func() (Link, error)                            // the error is for the operator
+	Waiting   func(context.Context) (map[string]int64, error) // the bytes of the listed owners
 	Settings  Settings
 	Backups   Backups
 	Directory Directory // nil if OpenPayload is off
@@ -64,6 +65,7 @@ func (s *Server) Serve(ctx context.Context) {
 	calls.HandleFunc("GET "+statusPath, s.answerStatus)
 	calls.HandleFunc("GET "+settingsPath, s.answerSettings)
 	calls.HandleFunc("POST "+linkPath, s.answerLink)
+	calls.HandleFunc("GET "+waitingPath, forOwner(s.answerWaiting))
 	calls.HandleFunc("GET "+checkPath, forOwner(backups.alone(s.answerCheck)))
 	calls.HandleFunc("GET "+backupPath, forOwner(backups.alone(s.answerBackup)))
 	calls.HandleFunc("POST "+backupPath, forOwner(s.answerSaved))

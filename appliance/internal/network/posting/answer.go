@@ -49,6 +49,12 @@ const (
 // Unresolved is the text of the 503 for a proof of a DID that the relay cannot look up.
 const Unresolved = "the DID cannot be resolved now"
 
+// NameHeader has the value NameIsHidden if a relay has no other public name than an onion name, and does not show it here.
+const (
+	NameHeader   = "Holdmail-Name"
+	NameIsHidden = "hidden"
+)
+
 // GatekeeperPath is where a relay says why it cannot look up a DID. The answer is a GatekeeperState.
 const GatekeeperPath = "/api/v1/gatekeeper-state"
 

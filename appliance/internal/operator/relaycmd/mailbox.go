@@ -19,7 +19,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed"
 	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/control"
-	"github.com/holdmail/holdmail/appliance/internal/operator/linkcheck"
 	"github.com/holdmail/holdmail/appliance/internal/operator/relaycli"
 	"github.com/holdmail/holdmail/appliance/internal/relay/owners"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/walletcmd"
@@ -131,40 +130,6 @@ func (d mailboxDeny) Run() error {
 		return err
 	}
 	return cli.AsRoot(owners.DenyAll(path, ids))
-}
-
-// mailboxList prints the list.
-type mailboxList struct{ listFlags }
-
-// Run prints the file as it is, with its comments. A person also gets the short links, unless --file names a list that
-// may belong to another relay.
-func (l mailboxList) Run() error {
-	path, err := l.path()
-	if err != nil {
-		return err
-	}
-	text, err := owners.ReadFile(path)
-	if err != nil {
-		return cli.AsRoot(err)
-	}
-	for _, warning := range owners.Warnings(text) {
-		cli.Warn("%s: %s", path, warning)
-	}
-	atTerminal := cli.IsTerminal(os.Stdout) || cli.IsTerminal(os.Stderr)
-	if _, err := os.Stdout.Write(text); err != nil || !atTerminal || l.File != "" {
-		return err
-	}
-	loaded, err := l.Installation().Load()
-	if err != nil {
-		return err
-	}
-	for i, link := range linkcheck.Read(loaded.Config, l.Installation().How()).Links {
-		if i == 0 {
-			fmt.Fprintln(os.Stderr) // the file may lack its last line break
-		}
-		cli.Tell("short link: %s", strings.Join(link.URLs, " or "))
-	}
-	return nil
 }
 
 // resolveNames replaces the name of each contact with its DID, and prints which DID that is. It reads the contacts only if

@@ -1,6 +1,7 @@
 package owners
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -142,4 +143,24 @@ func withName(line, name string) string {
 		return start + rest
 	}
 	return start + " " + nameMark + name + rest
+}
+
+// InOrder yields the DIDs of a valid file as they are written, each with the comment at the end of its line, or else with
+// the one in the line above.
+func InOrder(text []byte) iter.Seq2[did.ID, string] {
+	return func(yield func(did.ID, string) bool) {
+		decoded, _ := durable.DecodeText(text) // the file is valid
+		above := ""
+		for line := range strings.Lines(decoded) {
+			entry, comment := durable.CutComment(line)
+			_, comment, _ = cutName(comment)
+			comment = strings.Trim(comment, "# \t\r\n")
+			if entry != "" && entry != Everyone && !yield(did.ID(strings.Fields(entry)[0]), cmp.Or(comment, above)) {
+				return
+			}
+			if above = ""; entry == "" {
+				above = comment
+			}
+		}
+	}
 }

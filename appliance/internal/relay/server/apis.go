@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/status"
+
 	"github.com/holdmail/holdmail/appliance/did"
 	"github.com/holdmail/holdmail/appliance/internal/network/resolve"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
@@ -19,7 +21,6 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/relay/auth"
 	"github.com/holdmail/holdmail/appliance/internal/relay/deliver"
 	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/natloop"
-	"github.com/holdmail/holdmail/appliance/internal/relay/dispatch/services"
 	"github.com/holdmail/holdmail/appliance/internal/relay/mailbox"
 	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload/directory"
 	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload/relay"
@@ -54,11 +55,20 @@ func (a *Appliance) newRouter(budgets *admission.Admission) http.Handler {
 		OnionName:    cmp.Or(c.OnionName, onionOfGateway(c)),
 		ClientHeader: c.ForwardingHeader,
 	}
-	if onion := addresses.OutsideEndpoint(c); onion != c.Endpoint() {
-		ownDID, _ := services.NameOf(c.Endpoint())
-		onionDID, _ := services.NameOf(onion)
-		names := map[string]string{string(ownDID): string(onionDID), hookURL(c): "http://" + c.OnionName}
-		sides.Tor = router(append(onionprivacy.ForTor(mail(onion, form), names), unnamedHooks))
+	// renamed returns the calls of a relay with one endpoint, which show its other names as that one.
+	renamed := func(endpoint string, hooks api.Table) http.Handler {
+		return router(append(onionprivacy.Renaming(mail(endpoint, form), otherNames(c, endpoint)), hooks))
+	}
+	// A forwarded port makes a stranger look like a neighbour, so the local network learns no name that it has not called.
+	switch onion := addresses.OutsideEndpoint(c); {
+	case onion != c.Endpoint(): // the public URL is a local one
+		local := onionprivacy.Domains{Main: renamed("", hooks(hookURL(c))), Further: map[string]http.Handler{}}
+		if status.KindOf(c.PublicURL) == status.LocalNetwork {
+			local.Further[ownHost(c)] = renamed(c.Endpoint(), hooks(hookURL(c)))
+		}
+		sides.OwnNetwork, sides.Tor = local, renamed(onion, unnamedHooks)
+	case !isBehindGateway(c):
+		sides.OwnNetwork = onionprivacy.Hidden(renamed("", hooks(hookURL(c))))
 	}
 	return invitation.WithShortLinks(c.BasePath, tables, sides, links)
 }

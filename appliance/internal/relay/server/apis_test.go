@@ -1,12 +1,14 @@
 package server
 
 import (
+	"context"
 	"crypto/ed25519"
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -46,6 +48,57 @@ func onionRelay(t *testing.T, change func(*config.Config)) (own, tor webhookRela
 }
 
 func atHome(c *config.Config) { c.PublicURL = homeURL }
+
+// calledAt returns the relay for a client that has another URL for it.
+func (r webhookRelay) calledAt(url string) webhookRelay {
+	address := strings.TrimPrefix(r.url, "http://")
+	r.url, r.client = url, &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp", address)
+	}}}
+	return r
+}
+
+func TestAForwardedPortShowsNoNameOfARelayThatHides(t *testing.T) {
+	for name, change := range map[string]func(*config.Config){
+		"an onion name":       func(*config.Config) {},
+		"an onion URL":        func(c *config.Config) { c.OnionName, c.PublicURL = "", "http://"+testOnion },
+		"a local URL as well": atHome,
+	} {
+		t.Run(name, func(t *testing.T) {
+			own, tor, a := onionRelay(t, change)
+			owner, _ := identity.New()
+			id := string(owner.DID())
+			onionDID, _ := services.NameOf(onionEndpoint)
+			rules := simple.Delivery{Archive: true}.Rules()
+			rules[0].Action.Steps[0].Targets[0] = policy.Target{ServiceDID: string(onionDID), ServiceID: string(onionDID) + "#archive", Weight: 1}
+			p := &policy.Policy{Scope: policy.Scope{Type: policy.DIDScope, DID: id}, Operator: id, Rules: rules}
+			if err := clientFor(t, tor, onionEndpoint).SetPolicy(t.Context(), owner, "", client.PolicyRecord{Policy: p, Revision: 1}); err != nil {
+				t.Fatal(err)
+			}
+			cached := registerAt(tor, "http://"+testOnion)
+			calls := [][3]string{{"GET", "/resolve/" + cached}, {"POST", "/relay", parcelFor(cached)}, {"GET", "/api/v1/challenge?did=" + id}}
+			for _, table := range a.apis(newAdmission(a.config, nil))("", nil) {
+				for _, route := range table.Routes {
+					calls = append(calls, [3]string{route.Method, route.Path})
+				}
+			}
+			for _, r := range []webhookRelay{own, own.calledAt("http://vps.example.org")} {
+				for _, call := range calls {
+					if got := r.ask(call[0], call[1], call[2]); strings.Contains(got, testOnion) || strings.Contains(got, homeURL) || strings.Contains(got, string(onionDID)) {
+						t.Errorf("%s %s%s = %s, want no name", call[0], r.url, call[1], got)
+					}
+				}
+			}
+			got, err := clientFor(t, own, policy.Here).Policy(t.Context(), owner.DID(), "", owner)
+			if err != nil || got.Policy.Rules[0].Action.Steps[0].Targets[0].ServiceID != policy.Here+"#archive" {
+				t.Errorf("the policy at the local URL = %+v, %v; want the target %s", got.Policy, err, policy.Here)
+			}
+			if got := tor.ask("GET", "/api/v1/didcomm-endpoint", ""); !strings.Contains(got, onionEndpoint) {
+				t.Errorf("the endpoint through Tor = %s, want %s", got, onionEndpoint)
+			}
+		})
+	}
+}
 
 // ask returns the body of an answer. The request has a JSON body and the token of the home computer.
 func (r webhookRelay) ask(method, path, text string, headers ...string) string {
@@ -167,6 +220,7 @@ func TestWithoutTheRuleAllClientsGetOneEndpoint(t *testing.T) {
 
 func TestTorAndTheLocalNetworkEachGetTheirName(t *testing.T) {
 	own, tor, a := onionRelay(t, atHome)
+	own = own.calledAt(homeURL)
 	cached, astray := registerAt(own, homeURL), registerAt(own, "http://10.9.9.9")
 	for _, call := range []struct{ method, path, body string }{
 		{"GET", "/api/v1/didcomm-endpoint", ""},
@@ -221,8 +275,9 @@ func parcelFor(id string) string {
 	return `{"message_id":"a06f626e-ce67-445d-92ba-e55a03786b1f","to":"` + id + `","payload":{"profile":"openpayload:plaintext-cbor:v1","cbor_b64":"oA=="}}`
 }
 
-func TestBothDIDsMeanThisRelayAndTorSeesOne(t *testing.T) {
+func TestBothDIDsMeanThisRelayAndEachSideSeesOne(t *testing.T) {
 	own, tor, _ := onionRelay(t, atHome)
+	own = own.calledAt(homeURL)
 	homeDID, _ := services.NameOf(homeEndpoint)
 	onionDID, _ := services.NameOf(onionEndpoint)
 	atOwn, throughTor := clientFor(t, own, homeEndpoint), clientFor(t, tor, onionEndpoint)
@@ -236,7 +291,7 @@ func TestBothDIDsMeanThisRelayAndTorSeesOne(t *testing.T) {
 			if err := setter.SetPolicy(t.Context(), owner, "", client.PolicyRecord{Policy: p, Revision: 1}); err != nil {
 				t.Fatal(err)
 			}
-			for reader, want := range map[*client.Client]string{atOwn: name, throughTor: string(onionDID)} {
+			for reader, want := range map[*client.Client]string{atOwn: string(homeDID), throughTor: string(onionDID)} {
 				got, err := reader.Policy(t.Context(), owner.DID(), "", owner)
 				if err != nil || got.Policy.Rules[0].Action.Steps[0].Targets[0].ServiceID != want+"#archive" {
 					t.Errorf("the policy at %s = %+v, %v; want the target %s", reader.Audience, got.Policy, err, want)
@@ -248,6 +303,7 @@ func TestBothDIDsMeanThisRelayAndTorSeesOne(t *testing.T) {
 
 func TestEachSideAcceptsOnlyProofsForItsName(t *testing.T) {
 	own, tor, _ := onionRelay(t, atHome)
+	own = own.calledAt(homeURL)
 	owner, _ := identity.New()
 	for name, r := range map[string]webhookRelay{homeEndpoint: own, onionEndpoint: tor} {
 		for _, audience := range []string{homeEndpoint, onionEndpoint, "https://other.example/didcomm", policy.Here} {
@@ -271,6 +327,6 @@ func clientFor(t *testing.T, r webhookRelay, audience string) *client.Client {
 	if err != nil {
 		t.Fatal(err)
 	}
-	relay.Audience = audience
+	relay.Audience, relay.HTTP = audience, r.client
 	return relay
 }

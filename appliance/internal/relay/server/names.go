@@ -136,3 +136,32 @@ func ownEndpoints(c config.Config, further ...string) (own []safehttp.Endpoint) 
 	}
 	return own
 }
+
+// isBehindGateway reports whether Tor reaches the relay through an Archon node's gateway. That drops the header Host, so
+// its clients look like those of the local network.
+func isBehindGateway(c config.Config) bool {
+	return onionOfGateway(c) != "" && slices.ContainsFunc(c.Settings, func(s config.Setting) bool {
+		return s.Name == "ARCHON_GATEKEEPER_URL" && s.From != config.FromDefault
+	})
+}
+
+// unnamedURL stands for the relay where it shows no name, as policy.Here does for its DID.
+const unnamedURL = "http://localhost"
+
+// otherNames maps the relay's DIDs and base URLs to those of one of its endpoints. For "" they are those that mean this relay
+// wherever they are used.
+func otherNames(c config.Config, endpoint string) map[string]string {
+	id, base := did.ID(policy.Here), unnamedURL
+	if endpoint != "" {
+		id, _ = services.NameOf(endpoint)
+		base = strings.TrimSuffix(endpoint, c.BasePath)
+	}
+	names := map[string]string{}
+	for _, other := range []string{c.Endpoint(), config.Config{OnionName: c.OnionName, BasePath: c.BasePath}.Endpoint()} {
+		if other != "" && other != endpoint {
+			otherID, _ := services.NameOf(other)
+			names[string(otherID)], names[strings.TrimSuffix(other, c.BasePath)] = string(id), base
+		}
+	}
+	return names
+}

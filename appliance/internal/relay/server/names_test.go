@@ -31,7 +31,8 @@ func TestARelayServesTheDocumentOfItsDID(t *testing.T) {
 		{"a public URL", func(c *config.Config) { c.PublicURL = "https://relay.example" }, "/didcomm/did.json", "did:web:relay.example:didcomm"},
 		{"a public URL, called without the base path", func(c *config.Config) { c.PublicURL = "https://relay.example" }, "/did.json", "did:web:relay.example:didcomm"},
 		{"no base path", func(c *config.Config) { c.PublicURL, c.BasePath = "https://relay.example", "" }, "/.well-known/did.json", "did:web:relay.example"},
-		{"an onion service", func(c *config.Config) { c.OnionName = testOnion }, "/didcomm/did.json", "did:peer:2."},
+		{"an onion service", func(c *config.Config) { c.OnionName, c.ShowIP = testOnion, true }, "/didcomm/did.json", "did:peer:2."},
+		{"an onion service that hides", func(c *config.Config) { c.OnionName = testOnion }, "/didcomm/did.json", `{"error":"this relay has no public name`},
 		{"no name", func(*config.Config) {}, "/didcomm/did.json", `{"error":"this relay has no public name`},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

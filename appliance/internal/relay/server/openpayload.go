@@ -118,7 +118,7 @@ func (a *Appliance) payloads(budgets *admission.Admission) func(endpoint string)
 	return func(endpoint string) api.Table {
 		named := calls
 		if endpoint != a.config.Endpoint() {
-			named.Relay = a.payloadRelay(budgets, strings.TrimSuffix(endpoint, a.config.BasePath))
+			named.Relay = a.payloadRelay(budgets, cmp.Or(strings.TrimSuffix(endpoint, a.config.BasePath), unnamedURL))
 		}
 		if slices.Contains(a.config.FurtherEndpoints(), endpoint) {
 			named.Relay.Services = withFurther(*p.services, a.config, endpoint)

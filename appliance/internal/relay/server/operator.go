@@ -36,6 +36,7 @@ func (a *Appliance) openControl() *control.Server {
 		Status:      a.problems.Status,
 		Examine:     a.examine,
 		Link:        a.pageLink,
+		Waiting:     a.waitingBytes,
 		Settings:    settings,
 		Backups:     a.stores.Backups(c),
 		BackupEnded: a.counters.backups.Add,
@@ -85,4 +86,21 @@ func (a *Appliance) pageLink() (control.Link, error) {
 	a.problems.Watch()
 	a.problems.Refresh()
 	return control.Link{URL: url, Listen: a.config.Page}, nil
+}
+
+// waitingBytes returns how much waits for each listed owner.
+func (a *Appliance) waitingBytes(ctx context.Context) (map[string]int64, error) {
+	all := map[string]int64{}
+	if a.owners == nil {
+		return all, nil
+	}
+	for owner := range a.owners.All() {
+		for m, err := range a.stores.Mailbox.List(ctx, string(owner), "") {
+			if err != nil {
+				return nil, err
+			}
+			all[string(owner)] += m.Size
+		}
+	}
+	return all, nil
 }

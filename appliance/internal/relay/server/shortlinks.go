@@ -83,9 +83,10 @@ func (a *Appliance) shortLinks(charge api.Charger) http.Handler {
 	}
 	if addresses.OnionIsPrivate(c) {
 		sides.Internet = leadingTo(nil)
+		sides.OwnNetwork = onionprivacy.Domains{Main: sides.Internet, Further: map[string]http.Handler{ownHost(c): sides.OwnNetwork}}
 	}
 	sides.ForeignPage = sides.Internet
-	if status.KindOf(c.PublicURL) == status.Onion && c.Onion.Listen == "" { // Tor comes through a gateway, which may drop Host
+	if isBehindGateway(c) {
 		sides.OwnNetwork = sides.Tor
 	}
 	return sides

@@ -98,8 +98,11 @@ func TestWhereAShortLinkLeadsEachSide(t *testing.T) {
 		{"an onion", onion, same, "", "", onion},
 		{"both", onion + " " + domain, same, domain, domain, onion},
 		{"a hidden relay", onion, at(""), "", "", onion},
-		{"the LAN of a hidden relay", lan, at(lan), "", lan, ""},
-		{"an onion at a gateway", gateway, func(c *config.Config) { c.PublicURL, c.Onion.Listen = gateway, "" }, "", gateway, gateway},
+		{"the LAN of a hidden relay", lan, at(lan), "", "", ""},
+		{"an onion at a gateway", gateway, func(c *config.Config) {
+			c.PublicURL, c.Onion.Listen, c.Settings = gateway, "", []config.Setting{{Name: "ARCHON_GATEKEEPER_URL", From: config.FromEnvironment}}
+		}, "", gateway, gateway},
+		{"an onion URL without a gateway", gateway, at(gateway), "", "", gateway},
 		{"plain HTTP", homeEndpoint, atHome, "", "", ""},
 		{"another relay", "https://called.example/didcomm", same, "", "", ""},
 		{"another port", linkDomain + ":8443/didcomm", same, "", "", ""},
@@ -124,6 +127,9 @@ func TestWhereAShortLinkLeadsEachSide(t *testing.T) {
 			}
 			check(tt.internet, own, "X-Forwarded-For", "203.0.113.9", "Host", testOnion)
 			check(tt.home, own, "Host", "called.example")
+			if tt.inDID == lan {
+				check(lan, own, "Host", "pi.local")
+			}
 			check(tt.tor, tor, "Host", testOnion)
 		})
 	}

@@ -58,6 +58,7 @@ func TestAPageCanReadTheHeadersThatTheClientsRead(t *testing.T) {
 	read := headersThatClientsRead(t)
 	read["Holdmail-Receipt"] = "the script of the form"
 	delete(read, "Content-Type")                  // a page can always read it
+	delete(read, "Holdmail-Name")                 // a relay that sends it refuses pages from the Internet
 	delete(read, "Content-Encoding")              // a browser decodes the body itself
 	delete(read, "Access-Control-Expose-Headers") // doctor knows a relay by the list itself, which no wallet needs
 	if got := slices.Sorted(maps.Keys(read)); !slices.Equal(got, exposed) {

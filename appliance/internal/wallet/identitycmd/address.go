@@ -129,6 +129,10 @@ func (n identityNew) create(ctx context.Context, relays []typedRelay) (*identity
 func (n identityNew) survey(ctx context.Context, at typedRelay) (transport.Survey, error) {
 	network := transport.NewNetwork(n.Socks)
 	s := network.Survey(ctx, at.Endpoint)
+	if s.Hidden {
+		return s, fmt.Errorf("no identity was created, because friends cannot reach %s: give %s the relay's onion address, which %s prints on its machine",
+			at, at.flag, network.InstallationAt(ctx, s.Endpoint).Command("status"))
+	}
 	if s.Err != nil && !(at.Onion() && isTimeout(s.Err)) { // a second wait for a dead onion service would take as long
 		if other := network.OtherScheme(ctx, at.Endpoint); other != "" {
 			return s, fmt.Errorf("no identity was created, because the relay does not answer at %s, but at %s: give that URL to %s", at, other, at.flag)

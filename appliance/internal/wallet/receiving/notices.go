@@ -99,10 +99,7 @@ func (a adviser) notices(ctx context.Context, address string) (_ findings, sure 
 	if transport.IsUnlisted(err) {
 		network := transport.NewNetwork("")
 		network.Notify = a.Notify
-		advice := network.AllowAdvice(ctx, address, string(a.owner.DID()))
-		if wallet.IsAside(a.file) {
-			advice = "leave it so if the key of this old address may be stolen. Otherwise " + advice
-		}
+		advice := "leave it so if the key of this address may be stolen. Otherwise " + network.AllowAdvice(ctx, address, string(a.owner.DID()))
 		notices = append(notices, fmt.Sprintf("%s keeps mail only for a list of owners, and refuses yours; %s", relayName(address), advice))
 	}
 	if err == nil && !a.hasFixedRelays() {

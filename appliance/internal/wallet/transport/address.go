@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/netip"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/base/onion"
 	"github.com/holdmail/holdmail/appliance/internal/base/spelling"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
+	"github.com/holdmail/holdmail/appliance/internal/network/posting"
 	"github.com/holdmail/holdmail/appliance/internal/network/safehttp"
 	"github.com/holdmail/holdmail/appliance/status"
 )
@@ -71,6 +73,7 @@ type Survey struct {
 	Endpoint string // to put into the DID
 	Name     string // the endpoint that the relay publishes; may be ""
 	Persona  string // in Endpoint; may be ""
+	Hidden   bool   // the relay's only address for friends is an onion address, which it does not tell here
 	Err      error  // why the relay gave no response
 
 	relay *client.Client
@@ -107,11 +110,26 @@ func (n Network) Survey(ctx context.Context, at safehttp.Endpoint) Survey {
 	if named, err := safehttp.ParseEndpoint(s.Name); err == nil && usual && named.Authority() == at.Authority() && named.Scheme == at.Scheme {
 		s.Endpoint = named.String()
 	}
+	s.Hidden = s.Name == "" && IsAtHome(s.Endpoint) && hidesName(ctx, s.relay.HTTP, s.Endpoint)
 	if relay, persona := cli.CutPersonaAt(ctx, s.Endpoint, n.Relay); persona != "" { // Refuses asks for a policy
 		s.Persona = persona
 		s.relay, s.Err = n.Relay(ctx, relay)
 	}
 	return s
+}
+
+// hidesName reports whether the relay at an endpoint says that it has a name which it does not show there.
+func hidesName(ctx context.Context, caller *http.Client, endpoint string) bool {
+	request, err := http.NewRequestWithContext(ctx, http.MethodHead, endpoint+"/health", nil)
+	if err != nil {
+		return false
+	}
+	answer, err := caller.Do(request)
+	if err != nil {
+		return false
+	}
+	defer answer.Body.Close()
+	return answer.Header.Get(posting.NameHeader) == posting.NameIsHidden
 }
 
 // OtherScheme returns the URL at which a relay answers with https instead of http, or the reverse, or "" if none does.

@@ -34,8 +34,8 @@ func (c call) explain(v verdict.Verdict) error {
 	switch {
 	case hasRemedy:
 		return fmt.Errorf("%s refused the message (%s): %s", c.relay(), quote(answer), signIn.Remedy())
-	case c.unlisted != "":
-		return fmt.Errorf("your relay at %s refused the message (%s); %s", terminal.Line(c.endpoint), quote(answer), c.unlisted)
+	case IsNotKept(c.err):
+		return fmt.Errorf("%s refused the message (%s); %s", c.relay(), quote(answer), UnlistedAdvice)
 	case IsUntrusted(c.err):
 		return fmt.Errorf("%s is not trusted: %w", c.relay(), c.err)
 	case !answered:

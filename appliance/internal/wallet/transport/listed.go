@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/client"
@@ -36,7 +35,11 @@ func IsNotKept(err error) bool {
 	return ok && IsUnlisted(err) && strings.Contains(refused.Message, verdict.NotKept)
 }
 
-// AllowAdvice says how a DID gets on the list of owners of the relay at an address. "" is the relay of this machine.
+// UnlistedAdvice is for a sender whose recipient is not on the list of owners. It names no command, because the operator
+// may have denied a stolen key.
+const UnlistedAdvice = "ask the recipient whether this address has ended; a new owner must first be put on the relay's list"
+
+// AllowAdvice says how a new DID gets on the list of owners of the relay at an address. "" is the relay of this machine.
 func (n Network) AllowAdvice(ctx context.Context, address, owner string) string {
 	return "its operator must run: " + n.InstallationAt(ctx, address).Command("mailbox allow "+owner)
 }
@@ -49,15 +52,7 @@ func (n Network) InstallationAt(ctx context.Context, address string) status.Inst
 	return installed.HowAt(address)
 }
 
-// isOwn reports whether an endpoint is a relay of the sender, or the relay of this machine. With Via it returns true,
-// because that relay includes the text of a refusal only if it refused the envelope itself.
-func (s Sender) isOwn(ctx context.Context, endpoint string) bool {
-	isSame := func(own string) bool { return SameRelay(own, endpoint) }
-	return s.Via != "" || slices.ContainsFunc(s.Own, isSame) || s.IsHere(ctx, endpoint)
-}
-
-// RecipientOf returns the first recipient of an envelope, as the argument of "holdmail mailbox allow". It returns the word
-// DID if the envelope names none.
+// RecipientOf returns the first recipient of an envelope, or the word DID if it names none.
 func RecipientOf(envelope []byte) string {
 	type recipient struct {
 		Header struct{ Kid string }

@@ -8,31 +8,18 @@ import (
 	"testing"
 )
 
-func TestOnlyTheListOfTheSendersRelayNamesMailboxAllow(t *testing.T) {
-	const (
-		notKept  = `{"error":"this relay keeps mail only for the owners on its list, and no recipient of this envelope is one of them"}`
-		envelope = `{"recipients":[{"header":{"kid":"did:cid:ben#key-1"}}]}`
-	)
-	for _, tt := range []struct {
-		name, body  string
-		isOwn, want bool
-	}{
-		{"the sender's relay", notKept, true, true},
-		{"another's relay", notKept, false, false},
-		{"a policy", `{"error":"refused","code":"policy_rejected"}`, true, false},
-		{"a proxy", "Forbidden", true, false},
+func TestASenderIsToldToAskTheRecipientAndNotToListItsKey(t *testing.T) {
+	const envelope = `{"recipients":[{"header":{"kid":"did:cid:ben#key-1"}}]}`
+	for body, want := range map[string]bool{
+		`{"error":"this relay keeps mail only for the owners on its list, and no recipient of this envelope is one of them"}`: true,
+		`{"error":"refused","code":"policy_rejected"}`: false,
+		"Forbidden": false,
 	} {
-		t.Run(tt.name, func(t *testing.T) {
-			relay := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, tt.body, http.StatusForbidden) }))
-			defer relay.Close()
-			s := Sender{Private: true}
-			if tt.isOwn {
-				s.Own = []string{relay.URL}
-			}
-			text := fmt.Sprint(s.Send(t.Context(), relay.URL+"/didcomm", []byte(envelope)))
-			if got := strings.HasSuffix(text, "sudo holdmail mailbox allow did:cid:ben"); got != tt.want || !strings.Contains(text, "403") {
-				t.Errorf("error = %s; want a 403 that names mailbox allow: %t", text, tt.want)
-			}
-		})
+		relay := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, body, http.StatusForbidden) }))
+		defer relay.Close()
+		text := fmt.Sprint(Sender{Private: true, Own: []string{relay.URL}}.Send(t.Context(), relay.URL+"/didcomm", []byte(envelope)))
+		if strings.HasSuffix(text, UnlistedAdvice) != want || !strings.Contains(text, "403") || strings.Contains(text, "mailbox allow") {
+			t.Errorf("error = %s; want a 403 without a command, and the advice: %t", text, want)
+		}
 	}
 }

@@ -65,7 +65,7 @@ func (l *Line) Offer(ctx context.Context, to did.ID) (offer Offer, err error) {
 	case errors.Is(c.err, errRedirected):
 		return offer, ErrNoOffer
 	case c.err != nil:
-		return offer, l.sender.conclude(ctx, c, nil)
+		return offer, l.sender.conclude(c)
 	}
 	if json.Unmarshal(text, &offer) != nil || offer.UploadLimit <= 0 {
 		return Offer{}, ErrNoOffer

@@ -64,7 +64,7 @@ func (l *Line) SendAfter(ctx context.Context, envelope []byte, receipts string) 
 	if answer, ok := errors.AsType[*client.Error](c.err); ok && answer.Status == http.StatusPreconditionFailed && receipts != "" {
 		return "", ErrPartsLost
 	}
-	return headers.given, l.sender.conclude(ctx, c, envelope)
+	return headers.given, l.sender.conclude(c)
 }
 
 // post makes the call c, and returns it with its outcome.

@@ -36,14 +36,11 @@ type Sender struct {
 // envelope may have arrived despite a temporary error. The error wraps a Failure, unless the endpoint is malformed or
 // forbidden.
 func (s Sender) Send(ctx context.Context, endpoint string, envelope []byte) error {
-	return s.conclude(ctx, s.try(ctx, endpoint, envelope), envelope)
+	return s.conclude(s.try(ctx, endpoint, envelope))
 }
 
 // conclude returns the error of a call, with any advice.
-func (s Sender) conclude(ctx context.Context, c call, envelope []byte) error {
-	if IsNotKept(c.err) && s.isOwn(ctx, c.endpoint) {
-		c.unlisted = s.AllowAdvice(ctx, c.endpoint, RecipientOf(envelope))
-	}
+func (s Sender) conclude(c call) error {
 	if c.err != nil && !errors.As(c.err, new(*client.Error)) && s.Via == "" && s.SuccessorOf(c.endpoint) != "" {
 		return fmt.Errorf("%w; %s", c.result(), earlierDomainAdvice)
 	}

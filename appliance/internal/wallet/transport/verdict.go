@@ -57,7 +57,6 @@ type call struct {
 	passedOn bool   // err is the recipient's response, as forwarded by the sender's relay
 	// exitAdvice is the advice to show after a 403, if the call used a Tor exit without --socks. Otherwise it is "".
 	exitAdvice string
-	unlisted   string // the remedy, if the sender's own relay keeps no mail for the recipient
 	size       messageSize
 	unsent     bool // no connection was made
 	// followsDoubt means that an earlier post of the same envelope in this call may have arrived.

@@ -3,6 +3,7 @@ package walletcmd
 import (
 	"cmp"
 	"context"
+	"fmt"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
@@ -50,7 +51,7 @@ func (d Deliver) Run(ctx context.Context) error {
 	}
 	ids, err := relay.Deliver(cli.ShowTransfers(ctx), sender, d.Endpoint, envelope)
 	if transport.IsNotKept(err) { // the relay that delivers is the recipient's too
-		return withAllowAdvice(ctx, err, d.Via, envelope)
+		return fmt.Errorf("%w; %s", err, transport.UnlistedAdvice)
 	}
 	if err != nil {
 		return cli.CallError(cli.Interrupted(ctx, file.explain(err)))

@@ -3,7 +3,6 @@ package walletcmd
 import (
 	"context"
 	"fmt"
-	"io"
 	"math"
 	"time"
 
@@ -69,23 +68,11 @@ func (d Deposit) Run(ctx context.Context) error {
 	}
 	defer envelope.Close()
 	ids, err := relay.DepositFrom(cli.ShowTransfers(ctx), envelope, envelope.size, client.Labels{Tag: d.Tag, TTL: time.Duration(d.TTL)})
-	if transport.IsNotKept(err) && d.isOwn(ctx, owner) {
-		sent, _ := io.ReadAll(io.NewSectionReader(envelope.start, 0, pipeBytes)) // without it, the advice names no DID
-		return withAllowAdvice(ctx, err, d.URL, sent)
+	if transport.IsNotKept(err) {
+		return fmt.Errorf("%w; %s", err, transport.UnlistedAdvice)
 	}
 	if err != nil {
 		return cli.CallError(cli.Interrupted(ctx, envelope.explain(err)))
 	}
 	return wallet.PrintLines(ids)
-}
-
-// isOwn reports whether the relay is on this machine, or has the mail of owner, which may be nil.
-func (d Deposit) isOwn(ctx context.Context, owner *identity.Identity) bool {
-	return d.URL == "" || cli.IsThisMachine(cli.HostOf(d.URL)) || owner != nil && wallet.IsListed(wallet.RelaysOf(owner), d.URL) ||
-		transport.NewNetwork("").IsHere(ctx, d.URL)
-}
-
-// withAllowAdvice completes the error of the user's own relay, which keeps no mail for the recipient of an envelope.
-func withAllowAdvice(ctx context.Context, err error, relay string, envelope []byte) error {
-	return fmt.Errorf("%w; %s", err, transport.NewNetwork("").AllowAdvice(ctx, relay, transport.RecipientOf(envelope)))
 }

@@ -8,17 +8,26 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdmail/holdmail/appliance/internal/network/posting"
 	"github.com/holdmail/holdmail/appliance/internal/relay/api"
 )
 
-// ForTor returns tables that show stored policies and DID documents with other names of the relay. onionNames maps each
-// DID and base URL of the local network to the one that Tor's clients get. Both must mean this relay, because a client may
+// Hidden returns a handler that tells each client that the relay has a name which it does not show here.
+func Hidden(calls http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(posting.NameHeader, posting.NameIsHidden)
+		calls.ServeHTTP(w, r)
+	})
+}
+
+// Renaming returns tables that show stored policies and DID documents with other names of the relay. shown maps each
+// DID and base URL that the clients must not learn to the one that they get. Both must mean this relay, because a client may
 // store what it has read.
-func ForTor(tables []api.Table, onionNames map[string]string) []api.Table {
+func Renaming(tables []api.Table, shown map[string]string) []api.Table {
 	var pairs []string
-	for own, onion := range onionNames {
+	for hidden, other := range shown {
 		for _, end := range []string{`"`, "/", "#"} { // another host may begin like this one
-			pairs = append(pairs, own+end, onion+end)
+			pairs = append(pairs, hidden+end, other+end)
 		}
 	}
 	names := strings.NewReplacer(pairs...)

@@ -101,7 +101,7 @@ func TestTorSeesOtherNamesInStoredDocumentsAndNotInMail(t *testing.T) {
 			_, err := io.WriteString(w, stored)
 			return err
 		}}
-		tables := ForTor([]api.Table{{Routes: []api.Route{route}}}, map[string]string{"https://pi.lan": "http://name.onion", "did:web:pi.lan": "did:peer:2.x"})
+		tables := Renaming([]api.Table{{Routes: []api.Route{route}}}, map[string]string{"https://pi.lan": "http://name.onion", "did:web:pi.lan": "did:peer:2.x"})
 		answer := httptest.NewRecorder()
 		api.Handle(tables[0].Routes[0], nil, api.NewLog(slog.New(slog.DiscardHandler))).ServeHTTP(answer, httptest.NewRequest(http.MethodGet, "/", nil))
 		if got := answer.Body.String(); got != want || answer.Code != http.StatusConflict {
