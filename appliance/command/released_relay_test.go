@@ -66,9 +66,11 @@ func TestReleasedShortLinksLeadToTheirForms(t *testing.T) {
 		relay := h.serve(t, "ARCHON_DIDCOMM_DB=memory", "HOLDMAIL_MAILBOXES="+h.path+"/owners")
 		for _, name := range []string{"ann", "bob-2"} {
 			want := h.recordedLines(t, "links.json", name)[0]
+			asJSON := http.Header{"Accept": {"application/json"}}
+			offer := request(t, "GET", relay+strings.TrimPrefix(want, releasedURL), "", asJSON)
 			for _, path := range []string{"/to/" + name, "/didcomm/to/" + name} {
-				if got := redirectOf(t, relay+path); got != want {
-					t.Errorf("%s leads to %q; want %q", path, got, want)
+				if got := request(t, "GET", relay+path, "", asJSON); !bytes.Equal(got, offer) || !bytes.Contains(got, []byte(`"kid"`)) {
+					t.Errorf("%s has the offer %s; want that of its long link, %s", path, got, offer)
 				}
 			}
 			page := request(t, "GET", relay+strings.TrimPrefix(want, releasedURL), "", http.Header{"Accept": {"text/html"}})
@@ -77,18 +79,6 @@ func TestReleasedShortLinksLeadToTheirForms(t *testing.T) {
 			}
 		}
 	})
-}
-
-// redirectOf returns the URL to which a GET is redirected, or "". It does not call that URL.
-func redirectOf(t testing.TB, url string) string {
-	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), "GET", url, nil)
-	must(t, err)
-	req.Close = true
-	res, err := http.DefaultTransport.RoundTrip(req)
-	must(t, err)
-	defer res.Body.Close()
-	return res.Header.Get("Location")
 }
 
 // wantRestoredFiles compares the files of a restored relay with those in whole.tar.gz, and returns its settings.

@@ -52,7 +52,7 @@ func TestAfterAnUpgradeADiskThatComesLateIsUsed(t *testing.T) {
 
 			// These are the drop-ins of release 4.
 			fresh := b.run(t, "cat "+dropIns)
-			b.run(t, `sed -i '/^\[Unit]/,$d; /after-stop/d; s,"-/mnt,"/mnt,' `+dataDropIn+"; sed -i /^Wants=/d "+dropIns+"; systemctl daemon-reload")
+			b.run(t, `sed -i '/^\[Unit]/,$d; /after-stop/d; s,"-/mnt,"/mnt,; s,=/var/lib/,&private/,' `+dataDropIn+"; sed -i /^Wants=/d "+dropIns+"; systemctl daemon-reload")
 			b.run(t, tt.install)
 			if got := b.run(t, "cat "+dropIns); got != fresh {
 				t.Errorf("after the upgrade the drop-ins are\n%s\nwant\n%s", got, fresh)

@@ -77,7 +77,7 @@ func failTakeovers(t *testing.T, b box) {
 	for _, tt := range []struct{ name, prepare, want, repair string }{
 		{"a service that does not start", `mkdir ` + dropIns + `; printf '[Service]\nExecStartPre=false\n' >` + dropIns + "/fail.conf",
 			"does not start", "rm -r " + dropIns},
-		{"a full disk", "mount -t tmpfs -o size=2m small /mnt; cp -a /var/lib/systemd /mnt; cat /dev/zero >/mnt/full || true; mount --bind /mnt /var/lib; umount /mnt",
+		{"a full disk", "mount -t tmpfs -o size=2m small /mnt; cp -a /var/lib/systemd /mnt; cat /dev/zero >/mnt/full 2>&1 || true; mount --bind /mnt /var/lib; umount /mnt",
 			"no space left on device", "umount /var/lib"},
 		{"a link to a file of root", "ln -s /etc/shadow /home/ann/.local/state/holdmail/link",
 			"permission denied", "rm /home/ann/.local/state/holdmail/link"},

@@ -2,6 +2,7 @@ package wallet
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -87,11 +88,17 @@ func (f CorrespondentFlags) ProvedMessage(number Number) (opening.Message, error
 	msg := OfflineOpener(owner, folder, book).Peek(seen[0])
 	switch {
 	case msg.Error != "":
-		return opening.Message{}, fmt.Errorf("the sender of message %d is not proved, because the message does not open: %s", number, displayname.Line(msg.Error))
+		return opening.Message{}, fmt.Errorf("the sender of message %d %w, because the message does not open: %s", number, ErrNotProved, displayname.Line(msg.Error))
 	case msg.Claimed == "" && !msg.Proved:
-		return opening.Message{}, fmt.Errorf("the sender of message %d is not proved: the message is anonymous", number)
+		return opening.Message{}, fmt.Errorf("the sender of message %d %w: the message is anonymous", number, ErrNotProved)
 	case !msg.Proved:
-		return opening.Message{}, fmt.Errorf("the sender of message %d is not proved, so somebody else may have written it: if you know the sender's DID from elsewhere, give that instead", number)
+		return opening.Message{}, fmt.Errorf("the sender of message %d %w, so somebody else may have written it: if you know the sender's DID from elsewhere, give that instead", number, ErrNotProved)
 	}
 	return msg, nil
 }
+
+// ErrNotProved is a part of the error of ProvedMessage for a message without a proved sender.
+var ErrNotProved = errors.New("is not proved")
+
+// UnprovedJunkAdvice is the remedy for junk that has no sender to block.
+const UnprovedJunkAdvice = "if it has come through your short link, ask the relay's operator to give that link another name"

@@ -54,7 +54,7 @@ func decline(path string, c Contact) error {
 
 // forgetAnnouncements removes the announcements of those DIDs of a list that the file at path no longer has.
 func forgetAnnouncements(path string, before List) {
-	after, err := Read(path)
+	after, err := readAll(path)
 	for _, c := range before {
 		if file := announcedFile(path, c.DID); err == nil && paths.IsTaken(file) {
 			if _, stays := after.Of(c.DID); !stays {

@@ -1,11 +1,13 @@
 package contacts
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
@@ -20,8 +22,23 @@ const maxFile = 8 << 20
 // ErrTaken is the error of Add for a name that belongs to another DID.
 var ErrTaken = errors.New("already has a different DID")
 
-// Read returns the contacts in the file at path. A missing file is an empty list.
+// Read returns the contacts in the file at path, without the blocked ones. A missing file is an empty list.
 func Read(path string) (List, error) {
+	list, _, err := readWithBlocked(path)
+	return list, err
+}
+
+func readWithBlocked(path string) (list, blocked List, err error) {
+	list, errList := readAll(path)
+	blocked, errBlocked := ReadBlocked(path)
+	if err := cmp.Or(errList, errBlocked); err != nil {
+		return nil, blocked, err
+	}
+	return slices.DeleteFunc(list, func(c Contact) bool { _, ok := blocked.Of(c.DID); return ok }), blocked, nil
+}
+
+// readAll is like Read, and includes the blocked contacts.
+func readAll(path string) (List, error) {
 	list := listBuilder{byName: map[string]Contact{}}
 	if err := readEntries(path, list.add); err != nil {
 		return nil, err
@@ -81,6 +98,9 @@ func Add(path string, c Contact) error {
 type change func(text string) string
 
 func (l List) adding(path string, c Contact) (change, error) {
+	if err := checkNotBlocked(path, c.DID); err != nil {
+		return nil, err
+	}
 	old, known := l.Named(c.Name)
 	switch {
 	case known && !isSame(old.DID, c.DID):
@@ -114,10 +134,10 @@ func Replace(path string, c Contact) error {
 			return list.adding(path, c)
 		}
 		moves, err := readMoves(formerFile(path))
-		if err != nil {
+		if err := cmp.Or(err, checkNotBlocked(path, c.DID)); err != nil {
 			return nil, err
 		}
-		book := Book{list, moves}
+		book := Book{List: list, moves: moves}
 		other, taken := list.Of(c.DID)
 		if taken && !book.wereOne(old, other) {
 			return nil, fmt.Errorf("the contact %s has this DID: if that is the same person as %s, remove %[1]s first", other.Name, old.Name)
@@ -127,15 +147,19 @@ func Replace(path string, c Contact) error {
 	})
 }
 
-// Remove removes the contact with a name from the file at path, and its former DIDs.
+// Remove removes the contact with a name from the file at path, and its former DIDs. It also ends the block of a name or a DID.
 func Remove(path, name string) error {
 	return edit(path, func(list List) (change, error) {
-		c, ok := list.Named(name)
-		if !ok {
-			return nil, fmt.Errorf("no contact has the name %s", displayname.Quote(name))
-		}
 		if _, err := readMoves(formerFile(path)); err != nil {
 			return nil, err
+		}
+		unblocked, err := unblock(path, name)
+		c, ok := list.Named(name)
+		switch {
+		case err != nil, !ok && len(unblocked) > 0:
+			return nil, err
+		case !ok:
+			return nil, fmt.Errorf("no contact has the name %s", displayname.Quote(name))
 		}
 		return func(text string) string { return changeLines(text, c, func(string) string { return "" }) }, nil
 	})
@@ -154,7 +178,7 @@ func changeLines(text string, old Contact, change func(line string) string) stri
 	return changed.String()
 }
 
-// edit makes the change that plan returns for the present contacts. It locks the folder, so that no change of another
+// edit makes the change that plan returns for the present contacts, if it is not nil. It locks the folder, so that no change of another
 // command is lost.
 func edit(path string, plan func(List) (change, error)) error {
 	if err := owned.MakeFolder(filepath.Dir(path)); err != nil {
@@ -168,12 +192,12 @@ func edit(path string, plan func(List) (change, error)) error {
 	if err := filelock.Wait(folder, filelock.Exclusive); err != nil {
 		return fmt.Errorf("locking %s: %w", folder.Name(), err)
 	}
-	list, err := Read(path)
+	list, err := readAll(path)
 	if err != nil {
 		return err
 	}
 	change, err := plan(list)
-	if err != nil {
+	if err != nil || change == nil {
 		return err
 	}
 	if err := save(path, change); err != nil {

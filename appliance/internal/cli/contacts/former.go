@@ -16,7 +16,8 @@ const formerHeading = "# Each line has a former DID of a contact, and then its p
 // Book is the contacts, with the DIDs that they had before Replace.
 type Book struct {
 	List
-	moves []move
+	Blocked List
+	moves   []move
 }
 
 // move is a line of the file with the former DIDs. It names its contact by the present DID, and so follows a contact
@@ -26,13 +27,13 @@ type move struct{ former, present did.ID }
 func formerFile(contactsFile string) string { return contactsFile + ".former" }
 
 // BookFiles returns the files that ReadBook reads.
-func BookFiles(path string) []string { return []string{path, formerFile(path)} }
+func BookFiles(path string) []string { return []string{path, formerFile(path), blockedFile(path)} }
 
 // ReadBook returns the contacts in the file at path, and their former DIDs. If only the file with these is damaged, the
 // contacts are valid with the error.
 func ReadBook(path string) (b Book, err error) {
-	if b.List, err = Read(path); err != nil || len(b.List) == 0 {
-		return Book{}, err
+	if b.List, b.Blocked, err = readWithBlocked(path); err != nil || len(b.List) == 0 {
+		return Book{Blocked: b.Blocked}, err
 	}
 	b.moves, err = readMoves(formerFile(path))
 	return b, err
@@ -107,7 +108,7 @@ func forgetMoves(path string) error {
 	if err != nil || len(moves) == 0 {
 		return err
 	}
-	list, err := Read(path)
+	list, err := readAll(path)
 	if err != nil {
 		return err
 	}

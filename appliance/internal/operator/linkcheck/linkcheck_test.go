@@ -2,6 +2,7 @@ package linkcheck
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/http"
@@ -115,13 +116,13 @@ func TestALinkIsOpenedThroughAProxy(t *testing.T) {
 		{"", nil, works},
 		{"/to/ann", http.RedirectHandler("/didcomm/to/ann", http.StatusMovedPermanently).ServeHTTP, works},
 		{"/to/ann", http.NotFound, "or give out"},
-		{"/to/ann", page, "does not redirect"},
-		{"/to/ann", http.RedirectHandler("/to/ann", http.StatusFound).ServeHTTP, "does not redirect"},
-		{"/to/ann", http.RedirectHandler("/didcomm?_oob=other", http.StatusFound).ServeHTTP, "does not redirect"},
-		{"/to/ann", http.RedirectHandler(elsewhere.URL, http.StatusFound).ServeHTTP, "does not redirect"},
+		{"/to/ann", page, "does not show its form"},
+		{"/to/ann", http.RedirectHandler("/to/ann", http.StatusFound).ServeHTTP, "does not show its form"},
+		{"/to/ann", http.RedirectHandler("/didcomm?_oob=other", http.StatusFound).ServeHTTP, "does not show its form"},
+		{"/to/ann", http.RedirectHandler(elsewhere.URL, http.StatusFound).ServeHTTP, "does not show its form"},
 		{"/to/ann", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTooManyRequests) }, "not tested"},
-		{"/didcomm", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, "cannot be opened"},
-		{"/didcomm", endless, "without the form"},
+		{"/to/ann", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, "cannot be opened"},
+		{"/to/ann", endless, "does not show its form"},
 	} {
 		server := httptest.NewUnstartedServer(nil)
 		n := read(t, "http://"+server.Listener.Addr().String(), "AWAY #/to/ben\nHERE #/to/ann", false)
@@ -133,7 +134,8 @@ func TestALinkIsOpenedThroughAProxy(t *testing.T) {
 			case "/didcomm":
 				page(w, r)
 			default:
-				http.Redirect(w, r, n.Links[0].owner.Invitation(endpoint), http.StatusFound)
+				offer := base64.StdEncoding.EncodeToString([]byte(`{"to":"` + n.Links[0].owner + `"}`))
+				fmt.Fprint(w, strings.Replace(form, `""`, `"`+offer+`"`, 1))
 			}
 		})
 		server.Start()

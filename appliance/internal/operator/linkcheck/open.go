@@ -2,6 +2,8 @@ package linkcheck
 
 import (
 	"context"
+	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
@@ -10,6 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/did"
+
+	"github.com/holdmail/holdmail/appliance/internal/base/lazy"
 	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
@@ -39,7 +44,7 @@ func (n Names) OpenOne(ctx context.Context, endpoint string, checks []doctor.Fin
 	return n.Links[i].open(ctx)
 }
 
-// open uses the spelling with the base path only if the shorter one does not redirect.
+// open uses the spelling with the base path only if the shorter one shows no form.
 func (l Link) open(ctx context.Context) (found []doctor.Finding) {
 	for _, link := range l.URLs {
 		res, page, err := browse(ctx, link)
@@ -48,26 +53,28 @@ func (l Link) open(ctx context.Context) (found []doctor.Finding) {
 			return append(found, hint("see the log of the proxy", "the short link %s cannot be opened: %s", link, terminal.Line(err.Error())))
 		case res.StatusCode == http.StatusTooManyRequests:
 			return append(found, hint("run holdmail doctor again later", "the short link %s is not tested, because the server there is busy (429)", link))
-		case l.isInvitation(res.Request.URL):
+		case l.isIn(page):
 			if found != nil {
 				found[0].Hint += ", or give out " + link
 			}
 			return append(found, checkForm(link, res, page))
 		case found == nil:
-			found = append(found, hint("let the proxy pass on that path and its redirect unchanged",
-				"the short link %s does not redirect to its form: the server there has answered %d", link, res.StatusCode))
+			found = append(found, hint("let the proxy pass on that path unchanged",
+				"the short link %s does not show its form: the server there has answered %d", link, res.StatusCode))
 		}
 	}
 	return found
 }
 
-// isInvitation reports whether a URL is the owner's long link. The form works only at an endpoint of the DID.
-func (l Link) isInvitation(u *url.URL) bool {
-	endpoints, _ := l.owner.FormEndpoints() // the owner of a link has some
-	return slices.ContainsFunc(endpoints, func(endpoint string) bool {
-		long, err := url.Parse(l.owner.Invitation(endpoint))
-		return err == nil && strings.TrimRight(u.Path, "/") == strings.TrimRight(long.Path, "/") && u.Query().Get("_oob") == long.Query().Get("_oob")
-	})
+// offerAttribute matches the offer in the page of a form.
+var offerAttribute = lazy.Regexp(`data-offer="?([\w+/=]+)`)
+
+// isIn reports whether a page has the form of the link's owner.
+func (l Link) isIn(page string) bool {
+	var offer struct{ To did.ID }
+	found := offerAttribute().FindStringSubmatch(page)
+	return found != nil && json.NewDecoder(base64.NewDecoder(base64.StdEncoding, strings.NewReader(found[1]))).Decode(&offer) == nil &&
+		offer.To.Canonical() == l.owner.Canonical()
 }
 
 // browse asks for a page as a browser does, but follows no redirect to another origin.

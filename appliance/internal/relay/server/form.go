@@ -19,6 +19,10 @@ func (a *Appliance) form() api.Handler {
 	if a.config.NoForm {
 		return nil
 	}
+	return a.newForm().Serve
+}
+
+func (a *Appliance) newForm() invitation.Form {
 	return invitation.Form{
 		Owners:      a.owners,
 		UploadLimit: a.config.UploadLimit,
@@ -27,7 +31,7 @@ func (a *Appliance) form() api.Handler {
 		Policies:    a.policiesOf,
 
 		TakesRawParts: a.readers().TakesRawParts,
-	}.Serve
+	}
 }
 
 func (a *Appliance) readers() readers.Book {

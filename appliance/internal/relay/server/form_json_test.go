@@ -45,6 +45,7 @@ func TestAnInvitationLinkAnswersInJSON(t *testing.T) {
 		{"a wallet without an offer", stranger.Invitation("/didcomm"), either, 200, page, "offers no form"},
 		{"a damaged link", link[:100], json, 400, json, `{"error":"the invitation link is cut off`},
 		{"a key elsewhere", "/didcomm?_oob=" + base64.RawURLEncoding.EncodeToString([]byte(`{"from":"did:web:example.org"}`)), json, 404, json, "no X25519 key"},
+		{"a short link", "/to/ann", json, 200, json, offer},
 		{"an unknown name", "/to/ben", json, 404, json, `{"error":"this link leads to nobody"}`},
 	} {
 		for _, method := range []string{"GET", "HEAD"} {
@@ -57,8 +58,5 @@ func TestAnInvitationLinkAnswersInJSON(t *testing.T) {
 				t.Errorf("%s, %s: got %v, want Vary: Accept, no-store and any origin", tt.name, method, h)
 			}
 		}
-	}
-	if got, want := visitLink(t, "GET", own+"/to/ann", "Accept", json), ann.Invitation(linkDomain+"/didcomm"); got != want {
-		t.Errorf("the short link leads to %.100s, want %.100s", got, want)
 	}
 }

@@ -68,7 +68,7 @@ func rootsOf(c config.Config, except ...status.AddressKind) (roots []string) {
 func (a *Appliance) shortLinks(charge api.Charger) http.Handler {
 	c := a.config
 	leadingTo := func(roots []string) http.Handler {
-		links := invitation.ShortLinks{BasePath: c.BasePath, Roots: roots, Owner: a.namedOwner}
+		links := invitation.ShortLinks{Form: a.newForm(), BasePath: c.BasePath, Roots: roots, Owner: a.namedOwner}
 		return api.Handle(api.Route{Path: invitation.ShortPath + ":name", Handler: charge(ratelimit.Read, links.Serve)}, nil, a.requestLog)
 	}
 	if c.NoForm {

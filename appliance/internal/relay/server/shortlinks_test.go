@@ -3,6 +3,8 @@ package server
 import (
 	"crypto/ecdh"
 	"crypto/ed25519"
+	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -44,7 +46,7 @@ func namedRelay(t *testing.T, ann did.ID, change func(*config.Config)) (own, tor
 	return r.url, tor
 }
 
-// visitLink returns where a link leads, or else the whole answer.
+// visitLink returns the endpoint that the form at a link uses, or else the whole answer.
 func visitLink(t *testing.T, method, link string, headers ...string) string {
 	t.Helper()
 	r, _ := http.NewRequest(method, link, nil)
@@ -57,10 +59,13 @@ func visitLink(t *testing.T, method, link string, headers ...string) string {
 		t.Fatal(err)
 	}
 	defer answer.Body.Close()
-	if answer.StatusCode == http.StatusFound && answer.Header.Get("Cache-Control") == "no-store" {
-		return answer.Header.Get("Location")
-	}
 	text, _ := io.ReadAll(answer.Body)
+	var offer struct{ Endpoints []string }
+	_, encoded, _ := strings.Cut(string(text), `data-offer="`)
+	if decoded, _ := base64.StdEncoding.DecodeString(strings.Split(encoded, `"`)[0]); json.Unmarshal(decoded, &offer) == nil {
+		called := slices.IndexFunc(offer.Endpoints, func(endpoint string) bool { return strings.Contains(endpoint, r.Host) })
+		return offer.Endpoints[max(called, 0)]
+	}
 	answer.Header.Del("Date")
 	return fmt.Sprintln(answer.StatusCode, answer.Header, string(text))
 }
@@ -70,10 +75,8 @@ func TestAShortLinkWorksHoweverItIsTyped(t *testing.T) {
 		ann := addressAt(t, linkDomain+base)
 		own, _ := namedRelay(t, ann, func(c *config.Config) { c.BasePath = base })
 		for _, path := range []string{"/to/ann", base + "/to/ann/", strings.ToUpper(base + "/to/ann"), "/to/Ann).", "/to/ann%E2%80%9D", "/to/ann?_oob=x"} {
-			for _, method := range []string{"GET", "HEAD"} {
-				if got := visitLink(t, method, own+path); got != ann.Invitation(linkDomain+base) {
-					t.Errorf("with the base path %q, %s %s gets %.200s", base, method, path, got)
-				}
+			if got, head := visitLink(t, "GET", own+path), visitLink(t, "HEAD", own+path); got != linkDomain+base || !strings.HasPrefix(head, "200") {
+				t.Errorf("with the base path %q, %s gets %.200s, and with HEAD %.20s", base, path, got, head)
 			}
 		}
 		for path, want := range map[string]string{base + "/health": `"ready":true`, base: "for the whole link", "/": "for the whole link", base + "/to/": "leads to nobody"} {
@@ -119,7 +122,7 @@ func TestWhereAShortLinkLeadsEachSide(t *testing.T) {
 				t.Helper()
 				want := unknown
 				if endpoint != "" {
-					want = ann.Invitation(endpoint)
+					want = endpoint
 				}
 				if got := visitLink(t, "GET", relay+"/to/ann", headers...); got != want {
 					t.Errorf("with %q: got %.100s, want %.100s", headers, got, want)

@@ -18,11 +18,11 @@ func TestTheFormSendsPartsThroughTor(t *testing.T) {
 	m.awaitFrom(t, m.tor.Socks)
 	ann, scan := newPenPal(t, "ARCHON_DIDCOMM_TOR_PROXY="+m.tor.Socks).at(t, m.tor.url()), noiseOf(8_000_000)
 	m.stop(t)
-	m.Env = append(m.Env, "HOLDMAIL_MAILBOXES="+string(ann.DID))
+	m.Env = append(m.Env, ann.named(t))
 	m.start(t)
 
 	b := openTab(t, []string{"env", "SOCKS=" + m.tor.Socks}, "firefox-esr", "dom.securecontext.allowlist_onions")
-	b.write(t, ann.link(t), "the scan", savedAs(t, "scan.pdf", scan))
+	b.write(t, strings.TrimSuffix(m.tor.url(), "/didcomm")+"/to/ann", "the scan", savedAs(t, "scan.pdf", scan))
 	b.click(t, "#send", "Sent")
 	ann.readsFiles(t, "the scan", scan)
 }
@@ -52,12 +52,13 @@ func TestTheFormPassesAProxyThatTakesOneMebibyte(t *testing.T) {
 func checkFormBehindProxy(t *testing.T, e *entrance, b *tab) {
 	ann := newPenPal(t, "SSL_CERT_FILE="+e.ca.File)
 	ann.machine = e.onClient
-	e.set("HOLDMAIL_MAILBOXES=" + string(ann.at(t, e.origin).DID))
+	e.set(ann.at(t, e.origin).named(t))
+	links := []string{ann.link(t), e.origin + "/to/ann", e.origin + "/didcomm/to/ann"}
 	// The first is at the limit, the second keeps a file inline, and the third is at the limit of raw parts.
-	for _, sizes := range [][]int{{3_450_000}, {2_000_000, 550_000}, {4_590_000}} {
+	for i, sizes := range [][]int{{3_450_000}, {2_000_000, 550_000}, {4_590_000}} {
 		e.restart(t, t) // with a new budget
 		paths, files := filesOfSizes(t, sizes...)
-		b.write(t, ann.link(t), "signed", paths...)
+		b.write(t, links[i], "signed", paths...)
 		b.do(t, "evaluate", compressAlways)
 		b.click(t, "#send", "Sent")
 		b.finds(t, "statusesOfGzip.includes(202) && !statusesOfGzip.includes(400)", "true")

@@ -16,6 +16,7 @@
 //	visit.go         collector: the passes of one fetch, which leave parts at the relay
 //	release.go       collector: which of these parts it removes there, or downloads again
 //	reserve.go       collector: the mail of strangers that waits there for room on the disk
+//	blocked.go       collector: the mail of blocked senders, which is not saved
 //	follow.go        collector: the fetches of --follow, and their pauses
 //	peek.go          collector: the fetches of a visible page, which leave all mail at the relays
 //	notices.go       adviser: mail that a policy sends elsewhere, or that waits for an old address

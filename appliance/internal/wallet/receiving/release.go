@@ -124,7 +124,7 @@ func (v *visit) due() (claimed, due []inbox.LeftPart, err error) {
 	for _, p := range v.left.Parts {
 		switch {
 		case v.held[p.ID], p.IsDeclined:
-		case isClaimed(p.ID):
+		case isClaimed(p.ID), v.isDropped(p.ID):
 			claimed = append(claimed, p)
 		default:
 			waiting = append(waiting, p)

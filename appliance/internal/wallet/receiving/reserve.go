@@ -2,15 +2,11 @@ package receiving
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/client"
-	"github.com/holdmail/holdmail/appliance/did"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
-	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 )
 
 // lookupInterval is the time between two downloads of a declined message that only claims to be from a contact.
@@ -23,23 +19,13 @@ func (v *visit) takesMessage(ctx context.Context, e inbox.Entry, m client.Messag
 		return true
 	}
 	opener := v.offlineOpener()
-	opener.Lookup = func(id did.ID) (did.Party, error) {
-		if _, isContact := opener.Contacts.Of(id); !isContact {
-			return did.Party{}, opening.ErrNotLookedUp
-		}
-		answer := v.senders.start(id)
-		<-answer.done
-		return answer.result()
-	}
+	opener.Lookup = v.lookupAmong(opener.Contacts.List)
 	msg := opener.SenderOf(e, []byte(m.Envelope))
 	if msg.Contact != "" || msg.From.Canonical() == v.owner.DID().Canonical() {
 		return true
 	}
-	sender, declined := msg.From, leftOf(e, m)
-	if unknown, ok := errors.AsType[*didcrypt.SenderError](msg.Cause); ok {
-		sender = unknown.Sender
-	}
-	declined.IsDeclined, declined.Sender, declined.IsProved = true, inbox.SenderKey(sender), msg.Proved
+	declined := leftOf(e, m)
+	declined.IsDeclined, declined.Sender, declined.IsProved = true, inbox.SenderKey(senderIn(msg)), msg.Proved
 	v.list(declined)
 	return false
 }

@@ -34,7 +34,7 @@ type sorter struct {
 
 func (c collector) newSorter(store *inbox.Store, relay *client.Client) *sorter {
 	s := &sorter{store: store, keepAll: c.keepsAll(), unsorted: c.unsorted}
-	s.visit = &visit{collector: c, relay: relay, sorter: s}
+	s.visit = &visit{collector: c, relay: relay, sorter: s, dropped: map[string][]string{}}
 	if s.unsorted != nil {
 		s.opener, s.senders = c.opener(), c.senders.asker(maxMailDelay)
 		s.opener.Contacts, _ = c.flags.ReadBook() // the display warns of the error
@@ -56,7 +56,13 @@ func (s *sorter) Save(m client.Message) error {
 	e, isNew, err := s.store.Add(m)
 	isPart := s.store.IsPart(e)
 	isListed := isPart && s.visit.list(leftOf(e, m))
+	_, isDropped := s.visit.dropped[e.ID]
 	switch {
+	case isDropped && !s.keepAll && s.isRemovable(e, m.Envelope, false):
+		s.removed++
+		return nil
+	case isDropped:
+		s.hasKept = true
 	case errors.Is(err, inbox.ErrDeclined):
 		s.caller.Peek = true
 	case err != nil:
@@ -64,7 +70,7 @@ func (s *sorter) Save(m client.Message) error {
 	case isListed:
 	case s.keepAll || isPart || s.visit.holds(e, m.Envelope):
 		s.hasKept = true
-	case s.unsorted == nil || s.isBasic(e, m.Envelope, isNew):
+	case s.isRemovable(e, m.Envelope, isNew):
 		s.removed++
 		return nil
 	default:
@@ -79,6 +85,11 @@ func (s *sorter) leave(m client.Message) error {
 		p.hasLeft.Store(true)
 	}
 	return pickup.ErrLeave
+}
+
+// isRemovable reports whether no wallet may need a message.
+func (s *sorter) isRemovable(e inbox.Entry, envelope string, isNew bool) bool {
+	return s.unsorted == nil || s.isBasic(e, envelope, isNew)
 }
 
 // Sync implements pickup.Store.

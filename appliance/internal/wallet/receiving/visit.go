@@ -39,6 +39,7 @@ type visit struct {
 	isFull     bool                // the disk has no room for further parts
 	lacking    map[string]claimant // for the parts that the inbox lacks, the message that links to each
 	awaitsRoom bool                // a stranger's message or its parts stay at the relay
+	dropped    map[string][]string // the ids of the parts of each message that a blocked sender has written
 	wanted     map[string]bool     // the ids of the parts that the next pass downloads again
 }
 
@@ -48,7 +49,9 @@ func (v *visit) run(ctx context.Context, mailbox string, from cursor, wait time.
 	before := cmp.Or(from.unsaved, &saved)
 	v.left.Parts = slices.Clone(before.Parts)
 	v.sorter.store.TakesPart = v.takesPart
-	v.sorter.store.TakesMessage = func(e inbox.Entry, m client.Message) bool { return v.takesMessage(ctx, e, m) }
+	v.sorter.store.TakesMessage = func(e inbox.Entry, m client.Message) bool {
+		return !v.drops(e, m.Envelope) && v.takesMessage(ctx, e, m)
+	}
 	err := v.fetchMail(ctx, from.after, wait)
 	switch {
 	case len(v.left.Parts) == 0:
@@ -131,6 +134,7 @@ func (v *visit) pass(ctx context.Context, after string, wait time.Duration) erro
 	relay := v.relay.WithSaved(saved, func(room int64) { v.room = room })
 	v.sorter.begin(after)
 	err := v.fetchAnswers(ctx, *relay, v.sorter, wait)
+	v.dropParts()
 	v.left.Parts = slices.DeleteFunc(v.left.Parts, func(p inbox.LeftPart) bool { return p.ID == "" })
 	if err == nil && after == "" && slices.ContainsFunc(v.left.Parts, v.isUnseen) { // another computer has taken them
 		gone := slices.DeleteFunc(slices.Clone(v.left.Parts), func(p inbox.LeftPart) bool { return v.seen[p.RelayID] })

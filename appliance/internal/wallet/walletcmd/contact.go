@@ -2,12 +2,14 @@ package walletcmd
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
 
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/cli/displayname"
@@ -19,8 +21,9 @@ import (
 // Contacts are the sub-commands of holdmail contact.
 type Contacts struct {
 	Add    contactAdd    `cmd:"" help:"Save a DID under a name, which \"holdmail send\" and \"holdmail read\" then use."`
+	Block  contactBlock  `cmd:"" help:"Drop the new mail of a sender unseen."`
 	List   contactList   `cmd:"" help:"Print the names and their DIDs."`
-	Remove contactRemove `cmd:"" help:"Remove a contact, and its former DIDs."`
+	Remove contactRemove `cmd:"" help:"Remove a contact and its former DIDs, or end a block."`
 }
 
 type contactAdd struct {
@@ -117,19 +120,73 @@ func (a contactAdd) waitingFor(former did.ID) string {
 	return fmt.Sprintf("%d messages still wait for the former address. To send them to the new one, cancel them and write them again: %s", len(ids), cancel)
 }
 
+type contactBlock struct {
+	Sender string `arg:"" name:"contact-did-or-number" help:"A contact, a DID, or the number of a message from that sender."`
+	wallet.MailFlags
+	wallet.ContactsFlag
+}
+
+// Run saves the block. The mail that is here already stays.
+func (b contactBlock) Run() error {
+	file, err := b.ContactsFile()
+	if err != nil {
+		return err
+	}
+	wallet.WarnOfSudo(cmp.Or(b.Contacts, b.Identity))
+	id, err := b.sender()
+	if err != nil {
+		return err
+	}
+	list, _ := contacts.Read(file) // Block reports the error
+	c, _ := list.Of(id)
+	if err := contacts.Block(file, id); err != nil {
+		return err
+	}
+	cli.Tell("new mail from this sender is dropped unseen; to end that, run: holdmail contact remove %s", terminal.ShellWord(cmp.Or(c.Name, string(id))))
+	return nil
+}
+
+func (b contactBlock) sender() (did.ID, error) {
+	if number, ok := wallet.ParseNumber(b.Sender); ok {
+		flags := wallet.CorrespondentFlags{MailFlags: b.MailFlags, ContactsFlag: b.ContactsFlag, Notify: notice.Print}
+		msg, err := flags.ProvedMessage(wallet.Number(number))
+		if errors.Is(err, wallet.ErrNotProved) {
+			err = fmt.Errorf("%w; %s", err, wallet.UnprovedJunkAdvice)
+		}
+		return msg.From, err
+	}
+	if contacts.IsDID(b.Sender) {
+		return cli.ParseDID(b.Sender)
+	}
+	list, err := b.ReadContacts()
+	c, ok := list.Named(b.Sender)
+	if err == nil && !ok {
+		err = fmt.Errorf("%s is neither a contact, a DID nor a number: \"holdmail contact list\" prints the names", displayname.Quote(b.Sender))
+	}
+	return c.DID, err
+}
+
 type contactList struct{ wallet.ContactsFlag }
 
 // Run prints a line for each contact.
 func (l contactList) Run() error {
 	wallet.WarnOfSudo(l.Contacts)
-	list, err := l.ReadContacts()
-	if len(list) == 0 && err == nil && cli.IsTerminal(os.Stdout) {
+	file, err := l.ContactsFile()
+	if err != nil {
+		return err
+	}
+	list, err := contacts.Read(file)
+	blocked, _ := contacts.ReadBlocked(file) // Read has the same error
+	if len(list)+len(blocked) == 0 && err == nil && cli.IsTerminal(os.Stdout) {
 		fmt.Fprintln(os.Stderr, `you have no contacts: "holdmail contact add NAME DID" adds one`)
 	}
 	for _, c := range list {
 		if _, err := fmt.Println(c); err != nil {
 			return err
 		}
+	}
+	for _, c := range blocked {
+		fmt.Println("# blocked:", strings.TrimSpace(displayname.Text(c.Name)+" "+string(c.DID)))
 	}
 	for _, c := range list {
 		l.RemindOfMove(c, notice.Print)
@@ -138,7 +195,7 @@ func (l contactList) Run() error {
 }
 
 type contactRemove struct {
-	Name string `arg:"" help:"Name of the contact."`
+	Name string `arg:"" help:"Name of the contact, or a blocked DID."`
 	wallet.ContactsFlag
 }
 

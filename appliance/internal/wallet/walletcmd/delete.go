@@ -10,12 +10,16 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/did"
+
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
+	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/receiving"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 )
 
@@ -23,13 +27,14 @@ import (
 type Delete struct {
 	Which     []string `arg:"" optional:"" name:"name-or-number" help:"The numbers that \"holdmail read\" has printed with the messages. Or one contact or DID, for the whole conversation with your own messages; at a terminal, this asks first."`
 	OlderThan cli.Age  `placeholder:"AGE" help:"Delete the messages that arrived longer ago than this, such as 90d, and your copies of that age. Messages that were not shown, were not opened, or have an unsaved file stay, and so does the outbox."`
+	Strangers bool     `help:"Delete the messages that are not proved to be from a contact, or with --older-than only the old ones. The same messages stay as with that flag, and so do your copies."`
 	wallet.MailFlags
 	wallet.ContactsFlag
 }
 
 func (d Delete) Validate() error {
-	if (len(d.Which) > 0) == (d.OlderThan > 0) {
-		return errors.New("want either the numbers of messages, a name, or --older-than")
+	if (len(d.Which) > 0) == (d.OlderThan > 0 || d.Strangers) {
+		return errors.New("want either the numbers of messages, a name, or --older-than and --strangers, alone or together")
 	}
 	_, err := d.numbers()
 	return err
@@ -76,14 +81,20 @@ func (d Delete) Run(ctx context.Context) error {
 	}
 	folder.Prune()
 	end := time.Now().Add(-time.Duration(d.OlderThan))
-	book, _ := d.ReadBook() // a message that needs a contact's keys then does not open
+	book, errBook := d.ReadBook() // a message that needs a contact's keys then does not open
 	opener := wallet.OfflineOpener(owner, folder, book)
 	opener.Convert(ctx, notice.Func(notice.Print).Warn)
 	var entries []inbox.Entry
 	var own []string
-	if d.name() != "" {
+	anonymous := 0
+	switch {
+	case d.Strangers && errBook != nil:
+		return errBook
+	case d.Strangers:
+		entries, anonymous, err = d.chooseStrangers(ctx, owner.DID(), opener)
+	case d.name() != "":
 		entries, own, err = d.chooseConversation(ctx, owner.DID(), opener)
-	} else {
+	default:
 		entries, err = d.choose(ctx, opener, end)
 	}
 	if err != nil {
@@ -97,12 +108,15 @@ func (d Delete) Run(ctx context.Context) error {
 		folder.Files().TellOfKept(entries, notice.Func(notice.Print).Tell)
 	}
 	copies := 0
-	if err == nil && d.OlderThan > 0 {
+	if err == nil && d.OlderThan > 0 && !d.Strangers {
 		copies, err = sent.In(string(folder)).DeleteBefore(ctx, end, wallet.SecretsOf(owner))
 	} else if err == nil && len(own) > 0 {
 		copies, err = sent.In(string(folder)).Delete(ctx, own)
 	}
 	_, unprinted := fmt.Printf("%d deleted\n", messages+copies)
+	if d.Strangers && err == nil {
+		cli.Tell("anonymous messages among them, such as those from your form: %d", anonymous)
+	}
 	return cli.Interrupted(ctx, cmp.Or(err, unprinted))
 }
 
@@ -115,6 +129,33 @@ func (d Delete) choose(ctx context.Context, opener *opening.Opener, end time.Tim
 	tellOfSpared("have not opened", aged.Unopened)
 	tellOfSpared(`have files that the next "holdmail read" saves`, aged.Unsaved)
 	return aged.Deletable, err
+}
+
+// chooseStrangers returns the entries of strangers that may go, and how many of them have no proved sender.
+func (d Delete) chooseStrangers(ctx context.Context, owner did.ID, opener *opening.Opener) (entries []inbox.Entry, anonymous int, err error) {
+	file, _ := d.ContactsFile() // the contacts were read
+	if !paths.Exists(file) {
+		return nil, 0, fmt.Errorf("%s is missing, so everybody would be a stranger: add a contact, or name the file with --contacts", file)
+	}
+	end := time.Now().AddDate(2, 0, 0) // a relay's clock may be ahead
+	if d.OlderThan > 0 {
+		end = time.Now().Add(-time.Duration(d.OlderThan))
+	}
+	all, err := d.choose(ctx, opener, end)
+	for _, e := range all {
+		msg := opener.Peek(e)
+		sender := msg.From
+		if msg.Weak {
+			sender = did.ID(msg.Claimed)
+		}
+		if msg.Error != "" || sender.Canonical() == owner.Canonical() || receiving.PartnerWith(opener.Contacts, sender).Name != "" {
+			continue
+		}
+		if entries = append(entries, e); !msg.Proved {
+			anonymous++
+		}
+	}
+	return entries, anonymous, err
 }
 
 func tellOfSpared(why string, entries []inbox.Entry) {

@@ -1,5 +1,5 @@
 // Package invitation answers an invitation link with a page for a browser, or with the form's offer as JSON for a
-// program. It decides which links get a form, and redirects short links to it.
+// program. It decides which links get a form, and serves it at short links too.
 //
 // The form's script encrypts a message and deposits it as any sender does. The package never sees a message, and keeps
 // no state. It does not know the page's URL either, because proxies change the peer, the host and the path of a request.
@@ -63,6 +63,8 @@ type offer struct {
 	Lifetime    float64  `json:"lifetime"` // of mail, in seconds
 	RawParts    bool     `json:"rawParts"`
 	Encodings   []string `json:"encodings"` // of a posted body
+	// ShortLink is set in the page of a short link, which shows the form at the origin of any endpoint.
+	ShortLink string `json:"shortLink,omitzero"`
 }
 
 // Serve answers a request for an invitation link with the form or its offer, or with the reason why the link has none.
@@ -71,20 +73,29 @@ func (f Form) Serve(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return serveReason(w, r, damaged)
 	}
+	o, why := f.offerOf(r.Context(), party)
+	if why != "" {
+		return serveReason(w, r, why)
+	}
+	return serveForm(w, r, o)
+}
+
+// offerOf returns the offer for an address, or why there is none.
+func (f Form) offerOf(ctx context.Context, party did.Party) (offer, reason) {
 	i := slices.IndexFunc(party.Agreement, func(k did.AgreementKey) bool { return k.Curve == did.X25519 && k.Key != nil })
 	if i < 0 {
-		return serveReason(w, r, needsWallet)
+		return offer{}, needsWallet
 	}
 	endpoints := f.allowedEndpoints(party)
 	if len(endpoints) == 0 {
-		return ServeFixed(w, r)
+		return offer{}, notOffered
 	}
 	key, owner := party.Agreement[i], party.ID.Canonical()
-	return serveForm(w, r, offer{
+	return offer{
 		To: party.ID, KeyID: key.ID, Key: key.Key.Bytes(), Endpoints: endpoints,
-		UploadLimit: f.UploadLimit, Room: f.roomFor(r.Context(), owner), Lifetime: f.Lifetime(owner).Seconds(),
-		RawParts: f.TakesRawParts != nil && f.TakesRawParts(r.Context(), owner), Encodings: []string{unbase64.Name, "gzip"},
-	})
+		UploadLimit: f.UploadLimit, Room: f.roomFor(ctx, owner), Lifetime: f.Lifetime(owner).Seconds(),
+		RawParts: f.TakesRawParts != nil && f.TakesRawParts(ctx, owner), Encodings: []string{unbase64.Name, "gzip"},
+	}, ""
 }
 
 // allowedEndpoints leaves out the endpoints of mediators, which need a second envelope around the first.

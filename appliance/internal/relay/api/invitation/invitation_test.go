@@ -201,15 +201,25 @@ func TestThePageIsIsolated(t *testing.T) {
 	}
 }
 
-func TestAShortLinkStaysAtTheDomainThatWasCalled(t *testing.T) {
+func TestAShortLinkHasTheFormForEachDomainOfItsRelay(t *testing.T) {
 	const earlier = "https://old.example/didcomm"
 	ann := newAddress(t, fallback, earlier, here)
-	links := ShortLinks{Roots: []string{"https://mail.example.org", "https://old.example"}, Owner: func(string) did.ID { return ann }}
-	for host, want := range map[string]string{"OLD.example.:443": earlier, "mail.example.org": here, "friend.example": here} {
-		page := httptest.NewRecorder()
-		err := links.Serve(page, httptest.NewRequest(http.MethodGet, "https://"+host+"/to/ann", nil))
-		if got := page.Header().Get("Location"); err != nil || got != ann.Invitation(want) {
-			t.Errorf("%s leads to %.50s (%v), want %s", host, got, err, want)
-		}
+	links := ShortLinks{
+		Form:     Form{Owners: owners.New([]did.ID{ann}), Lifetime: func(did.ID) time.Duration { return time.Hour }, Policies: noPolicies},
+		BasePath: "/didcomm", Roots: []string{"https://mail.example.org", "https://old.example"}, Owner: func(string) did.ID { return ann },
 	}
+	page := httptest.NewRecorder()
+	if err := links.Serve(page, httptest.NewRequest(http.MethodGet, "https://friend.example/to/Ann", nil)); err != nil {
+		t.Fatal(err)
+	}
+	_, encoded, _ := strings.Cut(page.Body.String(), `data-offer="`)
+	var got offer
+	err := json.NewDecoder(base64.NewDecoder(base64.StdEncoding, strings.NewReader(strings.Split(encoded, `"`)[0]))).Decode(&got)
+	if err != nil || got.ShortLink != here+"/to/ann" || !slices.Equal(got.Endpoints, []string{here, earlier}) {
+		t.Errorf("the offer is %+v, %v; want the link at the main domain, and the endpoints of both", got, err)
+	}
+}
+
+func noPolicies(context.Context, did.ID) iter.Seq2[storage.PolicyRecord, error] {
+	return func(func(storage.PolicyRecord, error) bool) {}
 }

@@ -2,8 +2,6 @@ package invitation
 
 import (
 	"net/http"
-	"net/url"
-	"slices"
 	"strings"
 	"unicode"
 
@@ -15,8 +13,10 @@ import (
 // ShortPath stands before the name in a short link.
 const ShortPath = "/to/"
 
-// ShortLinks redirects from the name of an owner to that owner's form.
+// ShortLinks serves the form of an owner under that owner's name. No URL with the DID gets into a browser's history, so
+// a new name ends the old link.
 type ShortLinks struct {
+	Form     Form
 	BasePath string
 	// Roots are the URLs of this relay to which a visitor may be led, without the base path.
 	Roots []string
@@ -68,13 +68,20 @@ func (s ShortLinks) Serve(w http.ResponseWriter, r *http.Request) error {
 	if len(targets) == 0 {
 		return serveUnknown(w, r)
 	}
-	host := strings.TrimSuffix((&url.URL{Host: r.Host}).Hostname(), ".")
-	called := slices.IndexFunc(targets, func(t Target) bool { return strings.EqualFold(t.Host, host) })
-	w.Header().Set("Cache-Control", "no-store") // the name may move
-	// The URL is absolute, because a gateway strips paths.
-	w.Header().Set("Location", owner.Invitation(targets[max(called, 0)].Endpoint))
-	w.WriteHeader(http.StatusFound)
-	return nil
+	party, _ := owner.Party() // it has form endpoints
+	o, why := s.Form.offerOf(r.Context(), party)
+	if why != "" {
+		return serveUnknown(w, r)
+	}
+	if !PrefersJSON(r) {
+		// The script leaves any other origin for this link. A redirect from here would loop behind a proxy that replaces Host.
+		o.ShortLink, o.Endpoints = targets[0].Root+s.BasePath+ShortPath+name, nil
+		for _, t := range targets {
+			o.Endpoints = append(o.Endpoints, t.Endpoint)
+		}
+	}
+	w.Header().Add("Vary", "Accept")
+	return serveForm(w, r, o)
 }
 
 // Target is an endpoint at or below one of the relay's roots.

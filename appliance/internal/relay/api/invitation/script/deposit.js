@@ -99,7 +99,7 @@ async function deposit(body, { receipts, onProgress, signal }, coding) {
       const outcome = signal.aborted ? { result: 'unknown', advice: 'You have stopped before the mailbox confirmed it.' } : outcomeOfRequest(request, isAborted);
       resolve(outcome.result === 'unknown' && isUnfinished() ? { ...outcome, result: 'refused' } : outcome);
     });
-    request.open('POST', location.origin + location.pathname);
+    request.open('POST', depositURL());
     request.setRequestHeader('Content-Type', ENVELOPE_TYPE);
     request.setRequestHeader('Accept', 'application/json');
     if (coding) request.setRequestHeader('Content-Encoding', coding);

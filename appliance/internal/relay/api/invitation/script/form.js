@@ -37,7 +37,7 @@ const ui = {
   status: byID('status', HTMLElement),
 };
 
-/** @type {Offer & {endpoints: string[]}} */
+/** @type {Offer & {endpoints: string[], shortLink?: string}} */
 const offer = JSON.parse(new TextDecoder().decode(fromBase64(ui.writing.dataset.offer ?? '')));
 
 const MAX_FILES = 100; // "holdmail read" saves no more unless it is asked to
@@ -51,6 +51,10 @@ let lastID = 0;
 let transfers = [];
 
 async function start() {
+  if (offer.shortLink && !offer.endpoints.some(isThisPage)) {
+    location.replace(offer.shortLink);
+    return;
+  }
   const obstacle = await findObstacle();
   if (obstacle) {
     ui.reason.textContent = obstacle;
@@ -93,9 +97,14 @@ async function findObstacle() {
   }
 }
 
+/** Returns the URL that takes the envelopes. A long link is at that URL. */
+function depositURL() {
+  return offer.endpoints.find((endpoint) => offer.shortLink && isThisPage(endpoint)) ?? location.origin + location.pathname;
+}
+
 /** @param {string} endpoint */
 function isThisPage(endpoint) {
-  const place = (/** @type {URL | Location} */ url) => url.origin + url.pathname.replace(/\/+$/, '');
+  const place = (/** @type {URL | Location} */ url) => url.origin + (offer.shortLink ? '' : url.pathname.replace(/\/+$/, ''));
   try {
     return place(new URL(endpoint)) === place(location);
   } catch {
