@@ -51,6 +51,9 @@ func TestAnUpgradeTakesTheDataOutOfThePrivateFolderAndGoingBackWorks(t *testing.
 			b.says(t, again+tt.install+isWell+"; "+tt.after, tt.said)
 			b.run(t, again+"systemctl restart holdmail"+isWell)
 			b.run(t, release13+isWell)
+			if tt.prepare == mounted { // the user exists by now, and the new unit is in force before the move is tried
+				b.fails(t, "rm /etc/systemd/system/holdmail.service.d/private.conf; dpkg --unpack $DIST/holdmail_amd64.deb; systemctl daemon-reload; systemctl restart holdmail", "Assertion failed")
+			}
 			b.run(t, again+tt.install+isWell)
 			fetch(t, b, "")
 		})

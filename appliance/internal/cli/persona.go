@@ -72,7 +72,9 @@ func isRelaysOwn(ctx context.Context, address, relay string, connect func(contex
 }
 
 // AudienceAt returns the value of --audience without its persona, unless the relay calls itself by the whole value.
+// It calls CallByOnionName with it.
 func AudienceAt(ctx context.Context, relay *client.Client, audience string) string {
+	CallByOnionName(ctx, relay, audience)
 	bare, persona := CutPersona(audience)
 	if persona == "" {
 		return audience

@@ -49,7 +49,7 @@ const (
 // Unresolved is the text of the 503 for a proof of a DID that the relay cannot look up.
 const Unresolved = "the DID cannot be resolved now"
 
-// NameHeader has the value NameIsHidden if a relay has no other public name than an onion name, and does not show it here.
+// NameHeader has the value NameIsHidden if a relay has an onion name, and shows no name here.
 const (
 	NameHeader   = "Holdmail-Name"
 	NameIsHidden = "hidden"

@@ -14,8 +14,10 @@ import (
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
-// privateUnit is a drop-in with which systemd keeps the state folders below /var/lib/private, and links to them.
-const privateUnit = "# By an upgrade of holdmail that could not move /var/lib/private/holdmail; each upgrade tries again\n[Service]\nDynamicUser=yes\n"
+// privateUnit is a drop-in with which systemd keeps the state folders below /var/lib/private, and links to them. Its
+// assertion overrules those of the unit.
+const privateUnit = "# By an upgrade of holdmail that could not move /var/lib/private/holdmail; each upgrade tries again\n" +
+	"[Unit]\nAssertPathExists=|/\n[Service]\nDynamicUser=yes\n"
 
 // UseSystemUser creates the user of the service, and moves the folders of its dynamic user to the places of their links.
 //
@@ -57,7 +59,7 @@ func moveStateFolders(ctx context.Context) error {
 	dropIns, _ := filepath.Glob(installed.SystemUnit("holdmail*").DropInFile("*.conf")) // the pattern is valid
 	for _, file := range append(dropIns, installed.SystemFile(), installed.Path("/etc/fstab")) {
 		if text, _ := (durable.TextFile{Path: file}).Read(); namesFolder(text, installed.PrivateFolder()) { // the relay reports an error
-			return fmt.Errorf("%s names it; write %s there, and install again", file, installed.StateFolder())
+			return fmt.Errorf("%s names it", file)
 		}
 	}
 	for _, folder := range []string{installed.StateFolder(), installed.StateFolder() + "-records"} {

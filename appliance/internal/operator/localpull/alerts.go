@@ -15,7 +15,7 @@ import (
 	"github.com/holdmail/holdmail/storage/durable"
 )
 
-// ShareAlerts gives a user's pull the URL for alerts that its relay has after a change of its settings, and restarts it.
+// ShareAlerts gives a user's pull the URL for alerts and the way to it that its relay has after a change of its settings, and restarts it.
 // A value that the user has chosen stays, also an empty one. It only warns of a failure.
 //
 // The relay's heartbeat is never shared, because either process would hide the death of the other.
@@ -40,14 +40,14 @@ func ShareAlerts(ctx context.Context, user string, before, after config.Config) 
 
 // alertSettings returns the variables with which pull posts where a relay does, and by the same way.
 func alertSettings(relay config.Config) installed.Variables {
-	way := push.Rule{TorProxy: relay.TorProxy, OnlyTor: addresses.OnionIsPrivate(relay)}
-	switch {
-	case relay.AlertURL == "" || way.Forbids(relay.AlertURL):
-		return nil
-	case way.OnlyTor || way.TakesTor(relay.AlertURL):
-		return installed.Variables{settings.AlertVariable: relay.AlertURL, settings.AlertSocksVariable: relay.TorProxy}
+	way, v := push.Rule{TorProxy: relay.TorProxy, OnlyTor: addresses.OnionIsPrivate(relay)}, installed.Variables{}
+	if !way.Forbids(relay.AlertURL) {
+		v[settings.AlertVariable] = relay.AlertURL
 	}
-	return installed.Variables{settings.AlertVariable: relay.AlertURL}
+	if way.OnlyTor || way.TakesTor(relay.AlertURL) { // also for a heartbeat, and for a URL of pull's own
+		v[settings.AlertSocksVariable] = relay.TorProxy
+	}
+	return v
 }
 
 // alertChanges returns the values that pull.env needs. An empty one is to be removed.
@@ -55,14 +55,9 @@ func (p Pull) alertChanges(before, after installed.Variables) installed.Variable
 	set := installed.Variables{}
 	for _, name := range []string{settings.AlertVariable, settings.AlertSocksVariable} {
 		saved, exists := p.file.Lookup(name)
-		if exists && (saved.Value == "" || saved.Value != before[name] && saved.Value != after[name]) {
-			break // the way to the user's own URL is the user's choice too
-		}
-		if saved.Value != after[name] {
+		isCopy := saved.Value != "" && saved.Value == before[name]
+		if isOwn := exists && !isCopy; !isOwn && saved.Value != after[name] {
 			set[name] = after[name]
-		}
-		if after[name] == "" {
-			break // a heartbeat may still need the proxy
 		}
 	}
 	return set

@@ -17,6 +17,7 @@ func TestPullFollowsTheAlertsOfItsRelayUnlessItHasItsOwn(t *testing.T) {
 		onion              = "p4ok4vrjjwqgb5ygu6udij3x6fdpmhwmtdmicvmxd2aqaxff5xzyqoqd.onion"
 	)
 	none, open := config.Config{}, config.Config{AlertURL: first, HeartbeatURL: second}
+	quiet := config.Config{OnionName: onion, TorProxy: tor}
 	hidden := config.Config{AlertURL: first, OnionName: onion, TorProxy: tor}
 	for _, tt := range []struct {
 		name, saved   string
@@ -26,8 +27,10 @@ func TestPullFollowsTheAlertsOfItsRelayUnlessItHasItsOwn(t *testing.T) {
 		{"alerts begin", "", none, open, installed.Variables{url: first}},
 		{"nothing changes", url + "=" + first, open, open, nil},
 		{"another URL", url + "=" + first, open, config.Config{AlertURL: second}, installed.Variables{url: second}},
-		{"alerts end", url + "=" + first + "\n" + socks + "=" + tor, hidden, none, installed.Variables{url: ""}},
-		{"a URL of its own", url + "=https://push.example/own", open, hidden, nil},
+		{"alerts end", url + "=" + first + "\n" + socks + "=" + tor, hidden, quiet, installed.Variables{url: ""}},
+		{"a relay that hides and has no alerts", "", quiet, quiet, installed.Variables{socks: tor}},
+		{"a way of its own", url + "=" + first + "\n" + socks + "=", open, hidden, nil},
+		{"a URL of its own", url + "=https://push.example/own", open, hidden, installed.Variables{socks: tor}},
 		{"turned off for pull", url + "=", none, open, nil},
 		{"a relay that hides", "", hidden, hidden, installed.Variables{url: first, socks: tor}},
 		{"the relay begins to hide", url + "=" + first, open, hidden, installed.Variables{socks: tor}},

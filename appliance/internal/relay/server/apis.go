@@ -62,7 +62,7 @@ func (a *Appliance) newRouter(budgets *admission.Admission) http.Handler {
 	// A forwarded port makes a stranger look like a neighbour, so the local network learns no name that it has not called.
 	switch onion := addresses.OutsideEndpoint(c); {
 	case onion != c.Endpoint(): // the public URL is a local one
-		local := onionprivacy.Domains{Main: renamed("", hooks(hookURL(c))), Further: map[string]http.Handler{}}
+		local := onionprivacy.Domains{Main: onionprivacy.Hidden(renamed("", hooks(hookURL(c)))), Further: map[string]http.Handler{}}
 		if status.KindOf(c.PublicURL) == status.LocalNetwork {
 			local.Further[ownHost(c)] = renamed(c.Endpoint(), hooks(hookURL(c)))
 		}

@@ -140,7 +140,7 @@ func ownEndpoints(c config.Config, further ...string) (own []safehttp.Endpoint) 
 // isBehindGateway reports whether Tor reaches the relay through an Archon node's gateway. That drops the header Host, so
 // its clients look like those of the local network.
 func isBehindGateway(c config.Config) bool {
-	return onionOfGateway(c) != "" && slices.ContainsFunc(c.Settings, func(s config.Setting) bool {
+	return onionOfGateway(c) != "" && c.Onion.Listen == "" && slices.ContainsFunc(c.Settings, func(s config.Setting) bool {
 		return s.Name == "ARCHON_GATEKEEPER_URL" && s.From != config.FromDefault
 	})
 }

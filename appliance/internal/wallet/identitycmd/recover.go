@@ -60,6 +60,8 @@ func recoverAddress(ctx context.Context, relay string, fallback *string, phrase 
 		asked = append(asked, at.String())
 		if survey.Err != nil {
 			asked[i] += " (which does not answer)"
+		} else if survey.Hidden {
+			asked[i] += " (which does not tell its onion address there; holdmail status prints it on its machine)"
 		}
 		endpoints[i] = append(endpoints[i], survey.Endpoint, cmp.Or(survey.Name, survey.Endpoint))
 		recovered, err = identity.RecoverAt(phrase, combinations(endpoints)...)

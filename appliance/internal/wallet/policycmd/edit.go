@@ -198,7 +198,7 @@ func (f policyFlags) find(ctx context.Context, a account, name, step string) (po
 		return policy.Target{}, fmt.Errorf("%s: %w", name, err)
 	}
 	if found.ClosedTo(ctx, a.owner) {
-		return policy.Target{}, fmt.Errorf("%s keeps no mail for you: ask its owner to run \"holdmail mailbox allow %s\" there first", name, a.owner.DID())
+		return policy.Target{}, fmt.Errorf("%s keeps no mail for you: unless your key may be stolen, ask its owner to run \"holdmail mailbox allow %s\" there first", name, a.owner.DID())
 	}
 	return target, nil
 }

@@ -148,6 +148,9 @@ func (f policyFlags) connectTo(ctx context.Context, owner *identity.Identity, ur
 		relay.Audience = cli.AudienceAt(ctx, relay, *f.Audience)
 	case cli.IsThisMachine(cli.HostOf(address)):
 		// A relay on this machine may say its public name, or that it has none: it is the owner's.
+		if owner != nil {
+			cli.CallByOnionName(ctx, relay, cmp.Or(wallet.EndpointsIn(owner.DID())...))
+		}
 		relay.Audience, err = relay.Endpoint(ctx)
 		relay.Audience = cmp.Or(relay.Audience, policy.Here)
 	}

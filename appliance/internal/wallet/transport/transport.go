@@ -181,9 +181,7 @@ func (n Network) here(ctx context.Context, address string) *client.Client {
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	if host := cli.HostOf(address); onion.Is(host) { // a relay that hides shows its name only to a client that has called it
-		relay.HTTP.Transport = withHost{relay.HTTP.Transport, host}
-	}
+	cli.CallByOnionName(ctx, relay, address)
 	name, err := relay.Endpoint(ctx)
 	if err != nil {
 		return nil
@@ -194,22 +192,6 @@ func (n Network) here(ctx context.Context, address string) *client.Client {
 	}
 	return relay
 }
-
-// withHost is a transport that calls a server by another name than that in the URL.
-type withHost struct {
-	next http.RoundTripper
-	host string
-}
-
-// RoundTrip implements http.RoundTripper.
-func (w withHost) RoundTrip(r *http.Request) (*http.Response, error) {
-	r = r.Clone(r.Context())
-	r.Host = w.host
-	return w.next.RoundTrip(r)
-}
-
-// CloseIdleConnections is called by http.Client.CloseIdleConnections.
-func (w withHost) CloseIdleConnections() { (&http.Client{Transport: w.next}).CloseIdleConnections() }
 
 // isAmong reports whether an address is one of a relay's URLs, with or without its base path.
 func isAmong(address, basePath string, urls ...string) bool {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,7 +22,7 @@ const (
 	maxTestAnswer = 64 << 10 // bytes
 	// testInterval is the time between two tests of a node that seems well.
 	testInterval = time.Minute
-	// maxLimited is how long after its last answer a node counts as up, if a rate limit refuses all tests.
+	// maxLimited is how long a rate limit may refuse all tests before that is a problem.
 	maxLimited = 10 * time.Minute
 )
 
@@ -34,6 +35,7 @@ type health struct {
 	mu       sync.Mutex // guards the rest
 	answered time.Time
 	tested   time.Time // when the last test began
+	limited  time.Time // since when a rate limit has refused all tests, or zero
 	doubted  bool      // a call has failed since the last test began
 	problem  error
 }
@@ -63,8 +65,9 @@ func (h *health) beginTest() bool {
 func (h *health) endTest(problem error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	isRecent := h.answered.IsZero() || time.Since(h.answered) < maxLimited
-	if errors.Is(problem, errLimited) && isRecent {
+	if !errors.Is(problem, errLimited) {
+		h.limited = time.Time{}
+	} else if h.limited = cmp.Or(h.limited, time.Now()); time.Since(h.limited) < maxLimited {
 		return
 	}
 	if h.problem = problem; problem == nil {
