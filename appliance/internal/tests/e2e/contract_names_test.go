@@ -26,7 +26,7 @@ func TestResolversFindTheDIDOfARelay(t *testing.T) {
 	var documents []json.RawMessage
 	for _, r := range []*relay{
 		web,
-		startRelay(t, "HOLDMAIL_ONION_NAME=2gzyxa5ihm7nsggfxnu52rck2vv4rvmdlkiu3zzui5du4xyclen53wid.onion"),
+		startRelay(t, "HOLDMAIL_ONION_NAME=2gzyxa5ihm7nsggfxnu52rck2vv4rvmdlkiu3zzui5du4xyclen53wid.onion", "HOLDMAIL_HIDE_IP=off"),
 		startRelay(t, "HOLDMAIL_PUBLIC_URL=https://192.0.2.1:4236"),
 	} {
 		a := r.send(t, request{Method: http.MethodGet, Path: "/didcomm/did.json"})

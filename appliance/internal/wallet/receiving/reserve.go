@@ -30,19 +30,21 @@ func (v *visit) takesMessage(ctx context.Context, e inbox.Entry, m client.Messag
 	return false
 }
 
-// declinedThatFit returns the declined messages for which the disk has room by now, or that may be from a contact.
+// declinedThatFit returns the declined messages for which the disk has room by now, or that may be from a contact or a
+// blocked sender.
 func (v *visit) declinedThatFit() map[string]bool {
 	if !slices.ContainsFunc(v.left.Parts, isDeclined) {
 		return nil
 	}
-	spare, isContact, wanted := inbox.RoomAt(string(v.inbox)).Spare, map[string]bool{}, map[string]bool{}
-	for _, c := range v.offlineOpener().Contacts.List {
-		isContact[inbox.SenderKey(c.DID)] = true
+	spare, isKnown, wanted := inbox.RoomAt(string(v.inbox)).Spare, map[string]bool{}, map[string]bool{}
+	book := v.offlineOpener().Contacts
+	for _, c := range slices.Concat(book.List, book.Blocked) {
+		isKnown[inbox.SenderKey(c.DID)] = true
 	}
 	for _, p := range v.left.Parts {
 		switch cost := inbox.CostOf(p.Bytes); {
 		case !p.IsDeclined:
-		case isContact[p.Sender] && (p.IsProved || time.Since(p.Fetched).Abs() > lookupInterval):
+		case isKnown[p.Sender] && (p.IsProved || time.Since(p.Fetched).Abs() > lookupInterval):
 			wanted[p.ID] = true
 		case cost <= spare:
 			wanted[p.ID], spare = true, spare-cost

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/didcrypt"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/inbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
@@ -119,4 +120,18 @@ func TestFollowSavesAFileOnceThereIsRoom(t *testing.T) {
 		func() bool { return len(r.files("unopened/*.unsaved")) == 1 },
 		func() bool { makeRoom(); return true },
 		func() bool { return len(r.files("files/1/a")) == 1 && len(r.files("unopened/*")) == 0 })
+}
+
+func TestABlockRemovesMailThatWaitsForRoom(t *testing.T) {
+	r, relay := readerAtRelay(t, 10_000)
+	r.nearlyFull(3 << 10)
+	eve := wallettest.NewAddress(t, "https://e.example")
+	relay.deposit(string(r.seal(eve, "junk")))
+	_, said := r.fetch(t, "")
+	wallettest.WantSaid(t, said, waitsForRoom)
+	must(t, contacts.Block(r.contacts, eve.DID()))
+	relay.change(func() { relay.served = nil })
+	r.wantFetched(t, "", "")
+	relay.want(t, 1, 0)
+	r.wantNames(t, "left/*", 0)
 }
