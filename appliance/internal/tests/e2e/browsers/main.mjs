@@ -41,16 +41,21 @@ let page = await browser.newPage();
 
 /** @type {string[]} */
 const exceptions = [];
+let clicks = 0;
 
 /**
  * Runs in the page, and keeps a click from it unless all of the click hits the target.
  * @param {Element} target
+ * @param {number} minute the time of the mouse's events until the next call. Two clicks are thus never a double tap.
  */
-function guardClick(target) {
+function guardClick(target, minute) {
+  const time = { value: minute * 60_000, configurable: true };
+  Object.defineProperty(globalThis.MouseEvent.prototype, 'timeStamp', time);
   const ended = new AbortController();
   let hasMissed = false;
   for (const type of ['pointerdown', 'mousedown', 'pointerup', 'mouseup', 'click']) {
     target.ownerDocument.addEventListener(type, (event) => {
+      Object.defineProperty(event, 'timeStamp', time); // the page may keep the event
       hasMissed ||= !event.composedPath().includes(target);
       if (hasMissed) {
         event.preventDefault();
@@ -84,7 +89,7 @@ const tasks = {
     for (let i = 0; i < maxClicks; i++) {
       const target = await page.$(selector);
       if (!target) throw new Error('no such element');
-      const guard = await target.evaluateHandle(guardClick);
+      const guard = await target.evaluateHandle(guardClick, ++clicks);
       const hasClicked = await target.click().then(() => true, async (error) => {
         const isHidden = await target.evaluate((element) => element.isConnected && !element.checkVisibility());
         if (isHidden || i === maxClicks - 1) throw error;
@@ -95,6 +100,11 @@ const tasks = {
       if (hasClicked && hasHit) return;
     }
     throw new Error('each click has hit another element');
+  },
+  // clickAgain makes a double tap of the last click, whatever is under the mouse by now.
+  async clickAgain() {
+    await page.mouse.down();
+    await page.mouse.up();
   },
   type: (text) => page.keyboard.type(text),
   press: (key) => page.keyboard.press(/** @type {import('puppeteer-core').KeyInput} */ (key)),

@@ -60,10 +60,8 @@ async function start() {
     ui.reason.textContent = obstacle;
     return;
   }
-  ui.form.addEventListener('submit', (event) => {
-    event.preventDefault();
-    submit();
-  });
+  ui.form.addEventListener('submit', (event) => event.preventDefault()); // Enter in the name would reload the page
+  ui.send.addEventListener('click', submit);
   ui.form.addEventListener('input', draftChanged);
   ui.files.addEventListener('change', () => {
     takeChoice([...ui.files.files ?? []], []);
@@ -71,7 +69,7 @@ async function start() {
   });
   takeDropsAndPastes(takeChoice, () => ui.draft.disabled);
   ui.shrink.addEventListener('click', () => whileLocked(shrinkPhotos));
-  guardDoubleTaps(ui.send, ui.stop, ui.shrink);
+  guardDoubleTaps();
   addEventListener('beforeunload', (event) => {
     if (!isEmpty()) event.preventDefault();
   });

@@ -5,23 +5,21 @@
 const DOUBLE_TAP_MS = 1000;
 const FINGER_PIXELS = 48;
 
-/**
- * Ignores a tap on a button that has just come under the finger after a tap on one of the movers.
- * @param {...EventTarget} movers
- */
-function guardDoubleTaps(...movers) {
-  /** @type {{button: EventTarget, event: MouseEvent} | undefined} */
+/** Ignores a second tap at the place of a tap on a button, whatever is under the finger by then. */
+function guardDoubleTaps() {
+  /** @type {MouseEvent | undefined} */
   let first;
-  addEventListener('click', (event) => {
-    const button = event.target;
-    if (event.detail === 0 || !(button instanceof HTMLButtonElement)) return; // a key has no place
-    if (first && first.button !== button && isDoubleTap(first.event, event)) {
+  const guard = (/** @type {MouseEvent} */ event) => {
+    if (event.detail === 0) return; // a key has no place
+    if (first && isDoubleTap(first, event)) {
       event.preventDefault();
       event.stopPropagation();
-    } else {
-      first = movers.includes(button) ? { button, event } : undefined;
+    } else if (event.type === 'click' && event.target instanceof HTMLButtonElement) {
+      first = event;
     }
-  }, { capture: true });
+  };
+  addEventListener('mousedown', guard, { capture: true }); // it would move the focus, and open a phone's keyboard
+  addEventListener('click', guard, { capture: true });
 }
 
 /**
