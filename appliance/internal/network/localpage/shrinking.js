@@ -14,13 +14,18 @@ function usualCopyBytes(limit) {
   return Math.min(PHOTO_BYTES, SHARE_OF_COPIES * limit);
 }
 
+/** @param {number} limit of a message, in bytes */
+function leastCopyBytes(limit) {
+  return usualCopyBytes(limit) / MAX_SQUEEZE;
+}
+
 /**
- * Sets canShrink for the large photos among new attachments.
+ * Sets canShrink for the new photos that are larger than the least legible copy.
  * @param {Shrinkable[]} added
  * @param {number} limit of a message, in bytes
  */
 async function findShrinkable(added, limit) {
-  const large = added.filter(({ file }) => isPhoto(file) && file.size > usualCopyBytes(limit));
+  const large = added.filter(({ file }) => isPhoto(file) && file.size > leastCopyBytes(limit));
   const isFaithful = large.length > 0 && await isCanvasFaithful();
   const shrinkable = new Set();
   for (const photo of large) {
@@ -46,15 +51,19 @@ async function isDecodable(photo) {
 
 /**
  * Returns the photos to shrink, and the size of copies with which the draft fits. If no legible copies fit, it returns no photos.
- * A draft that is too large may get new copies in place of earlier ones.
+ * In a draft that fits, only originals above the usual size count. Otherwise all photos do, even earlier copies.
  * @template {Shrinkable} T
  * @param {T[]} attachments
  * @param {number} bytes of the draft
  * @param {number} limit of a message, in bytes
+ * @returns {{photos: T[], copyBytes: number}}
  */
 function planShrinking(attachments, bytes, limit) {
-  const photos = attachments.filter(({ canShrink, file, original }) => canShrink && (file === original || bytes > limit));
+  const isLargeOriginal = (/** @type {T} */ { file, original }) => file === original && file.size > usualCopyBytes(limit);
+  const photos = attachments.filter(({ canShrink }) => canShrink).filter((photo) => bytes > limit || isLargeOriginal(photo));
   const room = limit - photos.reduce((others, { file }) => others - file.size, bytes);
   const copyBytes = Math.min(PHOTO_BYTES, SHARE_OF_COPIES * room / photos.length);
-  return { photos: copyBytes >= usualCopyBytes(limit) / MAX_SQUEEZE ? photos : [], copyBytes };
+  const larger = photos.filter(({ file }) => file.size > copyBytes);
+  if (larger.length < photos.length) return planShrinking(larger, bytes, limit); // the others stay, and leave more room for these
+  return { photos: copyBytes >= leastCopyBytes(limit) ? photos : [], copyBytes };
 }
