@@ -1,5 +1,5 @@
 // Runs the form. The draft exists only in the memory of this page.
-/* global seal, fromBase64, toBase64, Transfer, messageLimit, sizeOf, whileAwake, shrink, findShrinkable, planShrinking, Waiting, guardDoubleTaps */
+/* global seal, fromBase64, toBase64, Transfer, renewLimits, messageLimit, sizeOf, whileAwake, shrink, findShrinkable, planShrinking, Waiting, guardDoubleTaps */
 /* global keepReadable, closeAllBut, readableFile, UnreadableFile, takeDropsAndPastes, checkPosition, positionsChecked, fileToSend, positionNoteOf, mayGoUnclean */
 'use strict';
 
@@ -49,6 +49,8 @@ let attachments = [];
 let lastID = 0;
 /** @type {Transfer[]} They last until a receipt. Each but the last may have arrived, and so keeps its draft. */
 let transfers = [];
+/** The last attempt has ended in a refusal, and not in an outage, during which the relay may offer no room. */
+let wasRefused = false;
 
 async function start() {
   if (offer.shortLink && !offer.endpoints.some(isThisPage)) {
@@ -226,12 +228,8 @@ async function whileLocked(work) {
 }
 
 async function send() {
-  const flaw = findFlaw('It is');
-  if (flaw) {
-    showStatus('bad', refusalTitle(), flaw);
-    return;
-  }
-  const { result, advice, transfer } = await whileAwake(upload);
+  const { result, advice, obstacle, transfer } = await whileAwake(upload);
+  wasRefused = result === 'refused' && !obstacle;
   if (result === 'stored') {
     transfers = [];
     attachments = [];
@@ -239,7 +237,8 @@ async function send() {
     showAttachments();
     showStatus('good', 'Sent', advice);
   } else {
-    showStatus('bad', result === 'unknown' ? 'Your message may have arrived' : refusalTitle(), `${advice} ${outlookOf(transfer, currentDraft())}`);
+    const outlook = transfer ? outlookOf(transfer, currentDraft()) : '';
+    showStatus('bad', result === 'unknown' ? 'Your message may have arrived' : refusalTitle(), `${advice} ${outlook}`);
   }
 }
 
@@ -280,7 +279,10 @@ async function transferOf(draft) {
   return transfer;
 }
 
-/** Makes one attempt, with a progress bar and a button that stops it. */
+/**
+ * Makes one attempt, with a progress bar and a button that stops it. A draft that is too large gets no transfer.
+ * @returns {Promise<Outcome & {transfer?: Transfer}>}
+ */
 async function upload() {
   const stopper = new AbortController();
   ui.stop.onclick = () => {
@@ -294,6 +296,9 @@ async function upload() {
     waiting.setProgress(fraction);
   };
   try {
+    if (wasRefused || draftBytes() > messageLimit(offer)) await renewLimits(offer, stopper.signal);
+    const flaw = findFlaw('It is');
+    if (flaw) return { result: 'refused', advice: flaw };
     await positionsChecked();
     if (!stopper.signal.aborted && !mayGoUnclean(attachments)) stopper.abort();
     const transfer = await transferOf(currentDraft());

@@ -1,6 +1,6 @@
 // Brings a draft to the relay, in one envelope or in parts, and remembers how far the attempts have come.
 /* global seal, utf8, digestOf, depositPatiently, currentOffer, Compressor, Flight, startClock, readRange, countParts, Parts, linkedData, PART_BYTES, LONGEST_LINK, PIECE_TYPE */
-/* exported Transfer, messageLimit */
+/* exported Transfer, renewLimits, messageLimit */
 'use strict';
 
 /**
@@ -71,6 +71,16 @@ function messageLimit(offer) {
   return Math.max(envelopeLimit(offer), partsLimit(offer));
 }
 
+/**
+ * Updates the limits of an offer, if the relay tells them. The recipient never changes.
+ * @param {Offer} offer
+ * @param {AbortSignal} signal
+ */
+async function renewLimits(offer, signal) {
+  const { uploadLimit, room, rawParts } = await currentOffer(signal) ?? offer;
+  Object.assign(offer, { uploadLimit, room, rawParts });
+}
+
 /** @param {Draft} draft */
 function sizeOf({ body: { content, name = '' }, files }) {
   return utf8(content + name).length + bytesOf(files);
@@ -139,6 +149,8 @@ async function isSameFile(a, b) {
  */
 class Transfer {
   #offer;
+  /** A copy of the offer for which the envelope and the parts were sealed. */
+  #sealedFor;
   #compressor;
   /** @type {Draft} */
   #draft = { body: { content: '' }, files: [] };
@@ -146,8 +158,8 @@ class Transfer {
   #linked = [];
   /** @type {Bytes | undefined} It has the text, the other files, and the links to the parts. */
   #envelope;
-  /** The limit of that envelope, which a proxy's refusal lowers. */
-  #maxBytes;
+  /** The limit of that envelope at a proxy, which its refusal lowers. */
+  #proxyBytes = Infinity;
   /** @type {WeakMap<File, Parts>} */
   #parts = new WeakMap();
   /** @type {WeakMap<File, Upload>} */
@@ -156,10 +168,10 @@ class Transfer {
   #receipts = [];
   mayHaveArrived = false;
 
-  /** @param {Offer} offer whose rawParts an attempt may update */
+  /** @param {Offer} offer whose limits may change between attempts */
   constructor(offer) {
     this.#offer = offer;
-    this.#maxBytes = offer.uploadLimit;
+    this.#sealedFor = { ...offer };
     this.#compressor = new Compressor(offer);
   }
 
@@ -213,23 +225,21 @@ class Transfer {
   async #take(draft, signal) {
     if (!await this.has(draft)) [this.#draft, this.#envelope] = [draft, undefined];
     const mayNeedParts = envelopeBytes(draft, [], this.#offer) > Math.min(PROXY_BYTES, this.#maxBytes);
-    if (mayNeedParts) await this.#renewOffer(signal);
+    const fresh = mayNeedParts && await currentOffer(signal); // the page may have been open for days
+    if (fresh) this.#offer.rawParts = fresh.rawParts;
+    this.#followOffer();
     this.#linked = filesForParts(this.#draft, this.#offer, this.#maxBytes);
     return sizeOf(draft) <= messageLimit(this.#offer) && envelopeBytes(this.#draft, this.#linked, this.#offer) <= this.#offer.uploadLimit;
   }
 
-  /**
-   * Asks which form of parts the recipient takes now, because the page may have been open for days.
-   * @param {AbortSignal} signal
-   */
-  async #renewOffer(signal) {
-    const { rawParts } = await currentOffer(signal) ?? this.#offer;
-    if (rawParts !== this.#offer.rawParts) this.#envelope = undefined;
-    if (this.#offer.rawParts && !rawParts) {
+  /** Forgets what was sealed for another offer, except parts that the recipient still takes. */
+  #followOffer() {
+    if (JSON.stringify(this.#offer) !== JSON.stringify(this.#sealedFor)) this.#envelope = undefined;
+    if (this.#sealedFor.rawParts && !this.#offer.rawParts) {
       this.#parts = new WeakMap();
       this.#beginAgain();
     }
-    this.#offer.rawParts = rawParts;
+    this.#sealedFor = { ...this.#offer };
   }
 
   /** Heeds that a proxy has refused the message's envelope for its size, and reports whether more files now go in parts. */
@@ -237,7 +247,7 @@ class Transfer {
     if (this.mayHaveArrived || !this.#envelope) return false;
     const maxBytes = Math.min(this.#maxBytes, this.#envelope.length - 1);
     if (filesForParts(this.#draft, this.#offer, maxBytes).length <= this.#linked.length) return false;
-    [this.#maxBytes, this.#envelope] = [maxBytes, undefined];
+    [this.#proxyBytes, this.#envelope] = [maxBytes, undefined];
     return true;
   }
 
@@ -355,6 +365,11 @@ class Transfer {
 
   #confirmedBytes(files = this.#linked) {
     return files.reduce((sum, file) => sum + Math.min(file.size, PART_BYTES * (this.#uploads.get(file)?.confirmed ?? 0)), 0);
+  }
+
+  /** The limit of the message's envelope. */
+  get #maxBytes() {
+    return Math.min(this.#offer.uploadLimit, this.#proxyBytes);
   }
 
   /** The milliseconds since the oldest part. */
