@@ -220,9 +220,9 @@ func checkFlightFailure(t *testing.T, b *tab) {
 		advice, percent string
 	}{
 		"Stop":               {func(heldPosts, heldPost, heldPost) { b.do(t, "click", "#stop") }, "You have stopped", "49%"},
-		"the earlier of two": {func(_ heldPosts, full, short heldPost) { full.gets(full429); <-short.ended }, "mailbox is full", "49%"},
-		"only the earlier":   {func(p heldPosts, full, short heldPost) { p.pass(short); full.gets(full429) }, "mailbox is full", "49%"},
-		"only the later":     {func(p heldPosts, full, short heldPost) { short.gets(full429); p.pass(full) }, "mailbox is full", "99%"},
+		"the earlier of two": {func(_ heldPosts, full, short heldPost) { full.gets(full429); <-short.ended }, "no room", "49%"},
+		"only the earlier":   {func(p heldPosts, full, short heldPost) { p.pass(short); full.gets(full429) }, "no room", "49%"},
+		"only the later":     {func(p heldPosts, full, short heldPost) { short.gets(full429); p.pass(full) }, "no room", "99%"},
 	} {
 		t.Log(name)
 		s, file := newFormSite(t, smallEnvelopes), noiseOf(threeParts)

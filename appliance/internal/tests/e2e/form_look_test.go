@@ -76,7 +76,7 @@ func TestTheFormIsAccessibleInEachState(t *testing.T) {
 	s.nextGets(http.StatusTooManyRequests, `{"error":"mailbox full"}`)
 	b.tabTo(t, "send")
 	b.do(t, "press", "Enter")
-	b.sees(t, "[role=status]", "mailbox is full")
+	b.sees(t, "[role=status]", "no room")
 	checkLook(t, b, "refused")
 
 	b.do(t, "throttle", "10000")
@@ -99,6 +99,6 @@ func TestTheFormIsAccessibleInEachState(t *testing.T) {
 
 	b.write(t, s.link, "The video", savedAs(t, "garden.mp4", noiseOf(3_200_000)))
 	s.after(3, refuseWith(http.StatusTooManyRequests, `{"error":"mailbox full"}`))
-	b.click(t, "#send", "mailbox is full")
+	b.click(t, "#send", "no room")
 	checkLook(t, b, "continue")
 }

@@ -357,7 +357,7 @@ func checkPartsFullMailbox(t *testing.T, b *tab) {
 	if err := os.Remove(path); err != nil { // the page has a copy
 		t.Fatal(err)
 	}
-	b.click(t, "#send", "owner must fetch first", "goes on where")
+	b.click(t, "#send", "read their mail", "goes on where")
 	s.ann.reads(t, "")
 	b.click(t, "#send", "Sent")
 	s.wantPosts(t, "ppp=m")
@@ -452,7 +452,7 @@ func checkPartsStoppedUpload(t *testing.T, b *tab) {
 	s.ann.reads(t, "sent")
 	b.do(t, "choose", savedAs(t, "long", noiseOf(2*threeParts)))
 	s.after(2, errorOf(http.StatusTooManyRequests, "mailbox full"))
-	b.click(t, "#send", "mailbox is full")
+	b.click(t, "#send", "no room")
 	if got := b.text(t, "#status"); strings.Contains(got, blame) {
 		t.Errorf("with only this draft's parts, the page says %q", got)
 	}

@@ -48,7 +48,7 @@ func checkFormUncleanFile(t *testing.T, b *tab) {
 	s.wantPosts(t, "")
 	b.answerQuestions(t, true)
 	s.after(0, refuseWith(http.StatusTooManyRequests, `{"error":"mailbox full"}`))
-	b.click(t, "#send", "mailbox is full")
+	b.click(t, "#send", "no room")
 	b.click(t, "#send", "Sent")
 	b.finds(t, "questions", "2")
 	s.ann.readsFiles(t, "joke", gif)

@@ -151,7 +151,7 @@ func checkFormMessage(t *testing.T, b *tab) {
 	b.do(t, "click", "#name")
 	b.do(t, "type", "Cleo")
 	b.click(t, "#send", "Sent", "expires without notice")
-	b.click(t, "#send", "Sent") // a double click neither sends again nor hides the receipt
+	b.click(t, "#send", "Sent") // another click neither sends again nor hides the receipt
 
 	got := s.ann.reads(t, text+"\nCleo")[0]
 	if got.Proved || got.Claimed != "" || len(got.Attachments) != 2 || got.Attachments[0].Name != name || got.Attachments[0].MediaType != "application/pdf" {
@@ -262,7 +262,7 @@ func checkFormRefusals(t *testing.T, b *tab) {
 	s := newFormSite(t, "HOLDMAIL_MAX_RECIPIENT_MESSAGES=1")
 	s.ann.must(t, "send", string(s.ann.DID), "first")
 	b.write(t, s.link, "second")
-	b.click(t, "#send", "did not get through", "mailbox is full")
+	b.click(t, "#send", "did not get through", "no room")
 	s.ann.reads(t, "first")
 	b.click(t, "#send", "Sent")
 	s.ann.reads(t, "second")

@@ -12,7 +12,7 @@
  * @property {number} [pauseMS] after which the rate limit may let the envelope pass
  * @property {string} [receipt] for a part, by which the relay later knows whether it may have lost that part or an earlier one
  * @property {boolean} [hasLostParts] the relay has stored nothing, because it may have lost parts since the receipt
- * @property {boolean} [isMailboxFull]
+ * @property {boolean} [lacksRoom]
  * @property {boolean} [isCut] a reset or a 502, with which some proxies end an envelope that is too large
  * @property {'likely' | 'possibly'} [codingAtFault] a plain body may pass where a compressed one has failed
  *
@@ -32,13 +32,12 @@ const PROBE_MS = 15_000;
 const REPORT_LAG_MS = 500; // a browser reports the progress of an upload several times in this time
 const RECEIPT_HEADER = 'Holdmail-Receipt';
 
-const NO_ROOM = 'The server has no room for more mail. Tell the person who gave you the link, and then try again.';
-/** The advice for each error with which the relay refuses for room. The owner is told of each as lost mail, so none is repeated. */
-const ADVICE_FOR_ROOM = new Map([
-  ['mailbox full', 'The mailbox is full, so its owner must fetch first. Ask the person to read their mail, and then try again.'],
-  ['the disk is full', NO_ROOM],
-  ['the memory of the database is full', NO_ROOM],
-]);
+const NO_ROOM = 'The server has no room for your message. Ask the person who gave you the link to read their mail or make room, and then try again.';
+/**
+ * The errors with which the relay refuses for room. The first may also mean the whole relay, or the sender's share.
+ * The owner is told of each as lost mail, so none is repeated.
+ */
+const FULL = ['mailbox full', 'the disk is full', 'the memory of the database is full'];
 /** The errors with which the relay turns an envelope away before it has read it, although their status is 503. */
 const BUSY = ['no memory for this now', 'too slow while memory is short'];
 
@@ -188,7 +187,6 @@ function outcomeOfRequest(request, isAborted) {
   outcome.receipt = request.getResponseHeader(RECEIPT_HEADER) ?? undefined;
   if (outcome.result !== 'stored' && !isAborted) outcome.codingAtFault = faultOfCoding(request.status, body);
   outcome.hasLostParts = request.status === 412;
-  outcome.isMailboxFull = body.error === 'mailbox full';
   if (request.status === 413) { // a gateway may drop the header, but passes on the code of a policy
     outcome.isOverProxyLimit = !request.getResponseHeader('Holdmail-Refused-By') && body.code !== 'envelope_too_large';
   }
@@ -221,8 +219,7 @@ function outcomeOf(status, { ids, error }) {
   if (status === 202 && Array.isArray(ids) && typeof ids[0] === 'string' && ids[0] !== '') {
     return { result: 'stored', advice: 'The mailbox has your message. Unread mail expires without notice, so tell the person that you have written.' };
   }
-  const adviceForRoom = ADVICE_FOR_ROOM.get(String(error));
-  if (adviceForRoom) return { result: 'refused', advice: adviceForRoom }; // this lasts until somebody makes room, whatever Retry-After says
+  if (FULL.includes(String(error))) return { result: 'refused', advice: NO_ROOM, lacksRoom: true }; // this lasts until somebody makes room, whatever Retry-After says
   if (BUSY.includes(String(error))) return refusalWith(429);
   if (status >= 400 && status < 500) return refusalWith(status);
 

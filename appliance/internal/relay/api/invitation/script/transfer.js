@@ -32,7 +32,7 @@ const MAX_PART_AGE_MS = 24 * 3600_000; // a wallet, or a relay to which mail is 
 /** @type {Outcome} */
 const TOO_LARGE = { result: 'refused', advice: 'It is too large, with its text and the names of its files. Shorten the text, or send some files in another message.' };
 const LOST_TWICE = 'The server has lost a part of the upload twice. Try again, and if that fails, tell the person who gave you the link.';
-const STOPPED_UPLOAD = 'The mailbox is full, because an unfinished upload from this page takes room there until its owner fetches. Ask the person to read their mail, even if nothing new shows, and then try again.';
+const STOPPED_UPLOAD = 'An unfinished upload from this page takes room until they read their mail, even if nothing new shows.';
 
 /** The bytes of this page's confirmed parts that no sent message names. They take room also after their draft is gone. */
 let unfinishedBytes = 0;
@@ -214,7 +214,7 @@ class Transfer {
     const outcome = await this.#sendUntilKept(attempt);
     if (outcome.isOverProxyLimit && this.#linkMore()) return this.send(draft, attempt);
     if (outcome.result === 'stored') unfinishedBytes -= this.#confirmedBytes();
-    return outcome.isMailboxFull ? { ...outcome, advice: this.#adviceForRoom(outcome.advice) } : outcome;
+    return outcome.lacksRoom ? { ...outcome, advice: this.#adviceForRoom(outcome.advice) } : outcome;
   }
 
   /**
@@ -251,10 +251,10 @@ class Transfer {
     return true;
   }
 
-  /** @param {string} advice for any full mailbox */
+  /** @param {string} advice for any lack of room */
   #adviceForRoom(advice) {
-    if (unfinishedBytes > this.#confirmedBytes()) return STOPPED_UPLOAD;
-    return this.#linked.length > 0 ? `${advice} If there was a stopped upload, it takes room until then.` : advice; // an earlier page may have left it
+    if (unfinishedBytes > this.#confirmedBytes()) return `${advice} ${STOPPED_UPLOAD}`;
+    return this.#linked.length > 0 ? `${advice} If there was a stopped upload, it takes room until they read.` : advice; // an earlier page may have left it
   }
 
   /**
