@@ -5,6 +5,7 @@ package e2e
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,10 +22,15 @@ func TestTheFormSaysOnlyWhatHolds(t *testing.T) {
 			check func(*testing.T, *tab)
 		}{
 			{"takes a double tap as one", checkFormDoubleTap},
+			{"takes a double tap on any button as one", checkFormDoubleTapAnywhere},
+			{"does not send at Enter in the name", checkFormEnterInName},
 			{"says what a long pause is for", checkFormStall},
 			{"leaves no doubt while the relay is away", checkFormWithoutDoubt},
 			{"rounds sizes away from the limit", checkFormSizes},
 			{"offers smaller photos only if the draft then fits", checkFormShrinkingOffer},
+			{"offers smaller photos if many small ones are too large", checkFormManyPhotos},
+			{"reads the limit again after a refusal", checkFormNewLimit},
+			{"does not call a full relay a full mailbox", checkFormFullRelay},
 			{"says that a draft is still too large", checkFormStillTooLarge},
 		} {
 			t.Run(story.name, func(t *testing.T) { story.check(t, b) })
@@ -63,6 +69,43 @@ func checkFormDoubleTap(t *testing.T, b *tab) {
 	b.sees(t, "#status", "Sending")
 	b.tap(t, "#stop", 290, 2500)
 	b.sees(t, "#status", "You have stopped")
+}
+
+func checkFormDoubleTapAnywhere(t *testing.T, b *tab) {
+	doubleTap := func(button string, report ...string) {
+		t.Helper()
+		b.click(t, button, report...)
+		b.do(t, "evaluate", "window.taps = []; window.focused = document.activeElement; document.onclick = ({ target }) => { taps.push(target.nodeName); }; 0")
+		b.do(t, "clickAgain")
+		if got := b.do(t, "evaluate", "[document.activeElement === focused, ...taps]"); got != "true" {
+			t.Errorf("after a second tap on %s, the focus has stayed, and the page got clicks: %s; want true, and no click", button, got)
+		}
+	}
+	s, photo, note := newFormSite(t), phonePhoto(t, 1600, 1200), []byte("note")
+	b.write(t, s.link, "once", savedAs(t, "a", note), savedAs(t, "b", note), savedAs(t, "c.jpg", photo))
+	b.sees(t, "form", "Make photos smaller")
+	doubleTap("#attachments button")
+	doubleTap("#shrink", "smaller now")
+	doubleTap("#attachments img + button")
+	doubleTap("#send", "Sent")
+	if got := b.text(t, "#empty"); got != "" {
+		t.Errorf("beside the receipt, the page says %q", got)
+	}
+	s.ann.readsFiles(t, "once", note, photo)
+}
+
+func checkFormEnterInName(t *testing.T, b *tab) {
+	s := newFormSite(t)
+	b.write(t, s.link, "hello")
+	b.do(t, "click", "#name")
+	b.do(t, "type", "Cleo")
+	b.do(t, "press", "Enter")
+	if got := b.text(t, "#status"); got != "" {
+		t.Fatalf("after Enter, the page reports %q", got)
+	}
+	b.do(t, "type", " Lee")
+	b.click(t, "#send", "Sent")
+	s.ann.reads(t, "hello\nCleo Lee")
 }
 
 func checkFormStall(t *testing.T, b *tab) {
@@ -176,6 +219,62 @@ func checkFormShrinkingOffer(t *testing.T, b *tab) {
 	b.click(t, "#send", "Sent")
 	for _, a := range s.ann.reads(t, "tight")[0].Attachments[1:] {
 		wantCopy(t, a.Path, skyBlue, grassGreen)
+	}
+}
+
+func checkFormManyPhotos(t *testing.T, b *tab) {
+	photoOf := func(size int) []byte {
+		photo := phonePhoto(t, 400, 300)
+		return append(photo, make([]byte, size-len(photo))...)
+	}
+	s, small, photo := newFormSite(t), photoOf(150_000), savedAs(t, "a.jpg", photoOf(473_000))
+	b.write(t, s.link, "album", savedAs(t, "small.jpg", small), photo)
+	b.wantNoShrinking(t, 2)
+	b.do(t, "choose", slices.Repeat([]string{photo}, 9)...)
+	b.sees(t, "#size.over + div", "Make photos smaller")
+	b.finds(t, "shrinkingPlan().photos.length", "10")
+	b.click(t, "#shrink", "smaller now")
+	b.click(t, "#send", "Sent")
+	got := s.ann.reads(t, "album")[0].Attachments
+	wantContent(t, got[0].Path, small)
+	wantCopy(t, got[10].Path, skyBlue, grassGreen)
+}
+
+func checkFormNewLimit(t *testing.T, b *tab) {
+	s, file := newFormSite(t), noiseOf(4_000_000)
+	b.write(t, s.link, "after a read", savedAs(t, "video", file))
+	b.click(t, "#send", "the limit for one message is 3.4 MB")
+	s.ann.reads(t, "")
+	b.click(t, "#send", "Sent")
+	s.ann.readsFiles(t, "after a read", file)
+
+	s, file = newFormSite(t), noiseOf(threeParts)
+	restartWith := func(setting string) {
+		s.relay.kill(t)
+		s.relay.Env = append(s.relay.Env, setting)
+		s.relay.start(t)
+	}
+	b.write(t, s.link, "after a restart", savedAs(t, "scan", file))
+	restartWith("ARCHON_DIDCOMM_UPLOAD_LIMIT=100000")
+	s.next(refuseWith(http.StatusRequestEntityTooLarge, "", "Holdmail-Refused-By", "upload=100000")) // the relay's own may reset the proxy's upload
+	b.click(t, "#send", "allows less than this page says")
+	b.click(t, "#send", "the limit for one message is 55 kB")
+	b.sees(t, "#size.over", "up to 55 kB")
+	restartWith(smallEnvelopes)
+	b.click(t, "#send", "Sent")
+	s.wantPosts(t, "mpppm")
+	s.ann.readsFiles(t, "after a restart", file)
+}
+
+func checkFormFullRelay(t *testing.T, b *tab) {
+	s := newFormSite(t, "ARCHON_DIDCOMM_MAX_TOTAL_BYTES=100000", "ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=100000", "ARCHON_DIDCOMM_UPLOAD_LIMIT=100000")
+	ben, file := newPenPal(t).at(t, s.url), savedAs(t, "scan", noiseOf(40_000))
+	b.write(t, ben.link(t), "for Ben", file)
+	b.click(t, "#send", "Sent")
+	b.write(t, s.link, "for Ann", file)
+	b.click(t, "#send", "did not get through", "The server has no room")
+	if got := b.text(t, "#status"); strings.Contains(got, "mailbox") {
+		t.Errorf("the page says %q, although the mailbox is empty", got)
 	}
 }
 
