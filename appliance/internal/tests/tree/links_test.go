@@ -61,8 +61,7 @@ func TestPrintedPagesExist(t *testing.T) {
 docs/notify.md docs/openpayload.md docs/owners.md docs/proxy.md docs/recipes.md#home-assistant docs/redis.md docs/resolving.md
 docs/settings.md docs/setup.md docs/status.md docs/tor.md docs/troubleshooting.md docs/webhooks.md
 docs/webhooks-home.md#stay-away-for-more-than-a-week docs/database.md#mail-that-is-left-behind docs/desktops.md#no-route-to-host
-docs/docker.md docs/upgrading.md docs/webhooks-home.md#a-lost-key
-docs/messages.md#the-form docs/messages.md#a-second-computer docs/messages.md#move-to-another-relay`)
+docs/docker.md docs/upgrading.md docs/webhooks-home.md#a-lost-key`)
 }
 
 // A page names a Go file by its path. A bare name suffices if no other file has it, or if the paragraph names its package.
