@@ -84,7 +84,7 @@ func checkInboxShrinkingOffer(t *testing.T, b *tab) {
 	b.do(t, "click", "#shrink")
 	b.sees(t, "#outcome", "smaller now")
 	b.do(t, "click", "#send")
-	b.sees(t, "#left", "Your message to Ben has been sent.") // in parts
+	b.sees(t, "#outcome", "Sent") // in parts
 }
 
 func checkInboxUndo(t *testing.T, b *tab) {

@@ -5,6 +5,7 @@ package e2e
 import (
 	"encoding/base64"
 	"fmt"
+	"net/http"
 	"os"
 	"testing"
 	"time"
@@ -25,6 +26,7 @@ func TestTheInboxThroughADay(t *testing.T) {
 		t.Run("deletes a conversation", func(t *testing.T) { checkInboxConversationDeleting(t, b) })
 		t.Run("shows new mail and leaves it at the relay", func(t *testing.T) { checkInboxNewMail(t, b) })
 		t.Run("lists what waits", func(t *testing.T) { checkInboxOutbox(t, b, look) })
+		t.Run("has each outcome at the button", func(t *testing.T) { checkInboxOutcomes(t, b, look) })
 		t.Run("warns once", func(t *testing.T) { checkInboxWarnings(t, b, look) })
 		t.Run("plays a video", func(t *testing.T) { checkInboxVideo(t, b, look) })
 	})
@@ -154,6 +156,71 @@ func checkInboxOutbox(t *testing.T, b *tab, look func(*testing.T, string)) {
 	ben.reads(t, "At one")
 	b.do(t, "click", "#left button")
 	b.finds(t, "update().then(() => document.getElementById('left').innerText)", "")
+}
+
+func checkInboxOutcomes(t *testing.T, b *tab, look func(*testing.T, string)) {
+	const note = "document.getElementById('left').innerText"
+	s := newFormSite(t, roomOfTheGuide()...)
+	ben := newPenPal(t).at(t, startRelay(t).URL)
+	ben.must(t, "contact", "add", "Ann", string(s.ann.DID))
+	b.openInbox(t, ben)
+	b.do(t, "click", "#write")
+	send := func(text string) {
+		t.Helper()
+		b.typeDraft(t, text)
+		b.do(t, "click", "#send")
+	}
+	hang := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
+	refuse := func() { s.always.Store(new(refuseWith(http.StatusServiceUnavailable, ""))) }
+	accept := func() {
+		s.always.Store(nil)
+		b.do(t, "evaluate", "document.querySelector('#waiting [id^=try]')?.click()")
+	}
+
+	t.Log("a message that waits, and then leaves")
+	refuse()
+	send("waits")
+	b.sees(t, "#outcome", "Not sent yet", "503")
+	look(t, "waiting")
+	accept()
+	b.sees(t, "#outcome", "Sent")
+	b.finds(t, note, "")
+
+	t.Log("a note replaces the one before it")
+	for _, text := range []string{"first", "second"} {
+		refuse()
+		outcomeOf(t, ben.command("send", "Ann", text, "--retry", "0"))
+		accept()
+		b.sees(t, "#left", text)
+	}
+	b.finds(t, note+".includes('first')", "false")
+
+	t.Log("an upload")
+	release := make(chan struct{})
+	s.after(2, func(w http.ResponseWriter, r *http.Request) {
+		select {
+		case <-release:
+			s.passOn(w, r)
+		case <-r.Context().Done():
+		}
+	})
+	b.do(t, "choose", savedAs(t, "video", noiseOf(6_000_000)))
+	send("uploads")
+	b.sees(t, "#outcome", "Under way")
+	b.finds(t, note, "")
+	close(release)
+	b.sees(t, "#outcome", "Sent")
+
+	t.Log("Stop at a relay that hangs")
+	s.next(hang)
+	send("hangs")
+	eventually(t, time.Minute, func() (bool, string) { return s.instead.Load() == nil, "no message is held" })
+	b.sees(t, "#transfer", "Stop")
+	b.do(t, "click", "#stop")
+	b.sees(t, "#outcome", "Stopped", "may have gone out")
+	b.finds(t, draftText, "hangs")
+	b.finds(t, "ask('state', NO_ROWS).then((s) => s.waiting.length)", "0")
+	b.do(t, "evaluate", "drafts.clear()") // otherwise the tab asks before it closes
 }
 
 func checkInboxWarnings(t *testing.T, b *tab, look func(*testing.T, string)) {

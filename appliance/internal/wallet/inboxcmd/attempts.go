@@ -1,6 +1,7 @@
 package inboxcmd
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -51,6 +52,8 @@ type attempt struct {
 	to         contacts.Contact
 	submission sending.Submission
 	transfer   transfer
+	stopped    context.Context // ends with stop
+	stop       context.CancelFunc
 
 	once    sync.Once
 	outcome outcome
@@ -90,6 +93,7 @@ func (l *attempts) find(token string) *attempt {
 // prepare checks a draft, asks the recipient's relay if its files are large, and issues a token. It sends nothing.
 func (s *server) prepare(d draft) (ticket, error) {
 	a := &attempt{token: uuid.NewV4().String()}
+	a.stopped, a.stop = context.WithCancel(context.Background())
 	if err := s.plan(a, d); err != nil {
 		refusal := s.report(a, sent.NotSent, err)
 		return ticket{a.token, refusal.Reason, refusal.Limit}, nil
@@ -121,7 +125,10 @@ func (s *server) submit(w http.ResponseWriter, r *http.Request) {
 	hold(s, w, func() (outcome, error) {
 		return s.decide(token, func(a *attempt) (sent.State, error) {
 			defer a.transfer.begin(r.Body, connection.SetReadDeadline)()
-			return a.submission.Submit(s.ctx)
+			ctx, cancel := context.WithCancelCause(s.ctx)
+			defer cancel(nil)
+			defer context.AfterFunc(a.stopped, func() { cancel(sending.ErrStopped) })()
+			return a.submission.Submit(ctx)
 		}), nil
 	}, func(w http.ResponseWriter, o outcome) { s.page.SendJSON(w, o) })
 }
@@ -132,6 +139,14 @@ func (s *server) end(token string) (outcome, error) {
 		a.transfer.interrupt()
 	}
 	return s.decide(token, func(*attempt) (sent.State, error) { return sent.NotSent, errInterrupted }), nil
+}
+
+// stop is like end, and also breaks off the calls to the recipient's relay.
+func (s *server) stop(token string) (outcome, error) {
+	if a := s.attempts.find(token); a != nil {
+		a.stop()
+	}
+	return s.end(token)
 }
 
 // decide returns the outcome of an attempt. It calls try unless the attempt has an outcome, or is about to get one.

@@ -142,3 +142,16 @@ func TestEachTokenIsSentOnceWithAllItsFiles(t *testing.T) {
 	want(t, "messages", len(ben.got), 2)
 	want(t, "second file", string((<-ben.got).Attachments[1].Content), "d")
 }
+
+func TestStopEndsASendToARelayThatHangs(t *testing.T) {
+	t.Parallel()
+	o := newOwner(t)
+	ben := o.meet("ben")
+	ben.hangs.Store(true)
+	token := wallettest.Ask[ticket](t, o.page, "prepare", draft{Contact: "ben", Text: "ok"}).Token
+	go o.submit(token, nil)
+	<-ben.got
+	want(t, "outcome", wallettest.Ask[outcome](t, o.page, "stop", token).State, sent.Unknown)
+	want(t, "outbox", o.waiting(), "")
+	want(t, "turns", o.turns(ben.DID(), 9), "ok:given up")
+}

@@ -95,6 +95,7 @@ type friend struct {
 	got        chan didcrypt.Message
 	hasForm    atomic.Bool
 	asksToWait atomic.Bool
+	hangs      atomic.Bool // after it has read a request
 }
 
 func (o *owner) meet(name string) *friend {
@@ -109,6 +110,9 @@ func (o *owner) meet(name string) *friend {
 		}
 		if opened, err := didcrypt.Open(envelope, []didcrypt.Secret{f.key}, did.ID.Party); err == nil && status == http.StatusAccepted {
 			f.got <- opened.Message
+		}
+		if f.hangs.Load() {
+			<-r.Context().Done()
 		}
 		if f.asksToWait.Load() {
 			w.Header().Set("Retry-After", "3000")

@@ -108,6 +108,7 @@ func (s *server) routes() map[string]http.HandlerFunc {
 		"POST /prepare":      call(s, s.prepare),
 		"POST /submit":       s.submit,
 		"POST /end":          call(s, s.end),
+		"POST /stop":         call(s, s.stop),
 		"POST /try":          call(s, s.onQueued(s.backlogs.TryNow)),
 		"POST /withdraw":     call(s, s.onQueued(s.cancelQueued)),
 		"POST /accept":       call(s, s.onQueued(s.backlogs.Dismiss)),

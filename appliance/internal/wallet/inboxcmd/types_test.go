@@ -20,7 +20,7 @@ func TestTheScriptHasTheTypesOfTheCalls(t *testing.T) {
 		"file": signature(s.file), "zip": signature(s.files), "conversation": signature(s.index.conversation), "texts": signature(s.texts),
 		"mark": signature(s.mark), "unread": signature(s.unread), "count": signature(s.index.count), "delete": signature(s.delete),
 		"try": signature(s.onQueued(nil)), "withdraw": signature(s.onQueued(nil)), "accept": signature(s.onQueued(nil)),
-		"prepare": signature(s.prepare), "end": signature(s.end),
+		"prepare": signature(s.prepare), "end": signature(s.end), "stop": signature(s.stop),
 		"name": signature(s.name), "dismiss": signature(s.dismiss),
 	}
 	inScript := callsInScript(t)

@@ -100,7 +100,13 @@ func (o *outgoing) wait(next outbox.Letter, t try) error {
 // concludeInterrupted is conclude for a letter whose first send has got a signal. After Ctrl-C it goes only with a repeat.
 func (o *outgoing) concludeInterrupted(ctx context.Context, err error) error {
 	saved, mayGoOn := o.letter, o.flags.Again || cli.IsTerminated(ctx)
-	switch {
+	switch isStopped := errors.Is(context.Cause(ctx), ErrStopped); {
+	case isStopped && saved.MayHaveArrived():
+		o.forget(sent.GivenUp)
+		return fmt.Errorf("the message may have arrived, although %w", ErrStopped)
+	case isStopped:
+		o.forget(sent.Cancelled)
+		return ErrStopped
 	case o.errSave != nil && !saved.MayHaveArrived():
 		o.forget(sent.NotSent)
 		return fmt.Errorf("%w; the message was not sent", err)

@@ -108,6 +108,10 @@ func (o *outgoing) take(d Draft) error {
 	return CheckCount(len(d.files))
 }
 
+// ErrStopped is a cause with which a caller may end the context of Submit. The letter then leaves the outbox, unless it is
+// sent or already left to Retrier.Follow.
+var ErrStopped = errors.New("it was stopped")
+
 // Submission is a new message, as with --again, before its files are read. The caller may simply drop it.
 type Submission struct{ o *outgoing }
 

@@ -1,6 +1,7 @@
 // Starts the page, and keeps it up to date with the mail folder. While it is visible, the command watches the relays.
 /* global element, size, pause, part, setText, textOf, fullDate, ask, reasonOf, isOfLink, changeSession, obstacleOfLink, listQuery, startList, showList,
-  needsIDs, startSteadyRows, holdList, showOutbox, tellOfSent, markCurrent, startWriting, keptDrafts, clearFailuresOfLink, clearUpDoubts, showNotices, view, startReading, updateView */
+  needsIDs, startSteadyRows, holdList, showOutbox, tellOfSent, clearNoteOfSent, markCurrent, startWriting, keptDrafts, draftInSight, queuedToken,
+  followOutbox, clearFailuresOfLink, clearUpDoubts, showNotices, view, startReading, updateView */
 /* exported state, showPanes */
 'use strict';
 
@@ -48,7 +49,10 @@ async function start() {
   addEventListener('click', resumePolls);
   addEventListener('focus', resumePolls);
   onhashchange = followLink;
-  addEventListener('submit', () => setText(pageUI.renewed, ''));
+  addEventListener('submit', () => {
+    setText(pageUI.renewed, '');
+    clearNoteOfSent(); // it would look like the outcome of this message
+  });
   for (;;) {
     const woken = new Promise((resolve) => { wake = () => resolve(undefined); });
     const milliseconds = await update().catch(backOff);
@@ -143,12 +147,16 @@ function showFailure(error) {
 async function update() {
   const query = { ...listQuery, open: view?.id ?? '', withIDs: needsIDs(), isVisible: !document.hidden };
   const wasAsking = asksForMail;
+  const wasQueued = queuedToken();
   const silence = setTimeout(showFailure, SILENCE_MILLISECONDS, SILENT);
   const next = await ask('state', query).finally(() => clearTimeout(silence));
   failedPolls = 0;
   const restoreList = holdList();
   setText(pageUI.problem, next.problem);
-  tellOfSent(next.sent);
+  const draft = draftInSight();
+  const queued = queuedToken();
+  if (draft && queued) followOutbox(draft, next, query.isVisible && queued === wasQueued);
+  tellOfSent(next.sent.filter(({ key }) => key !== queued));
   const isOutdated = query.search !== listQuery.search || query.onlyNew !== listQuery.onlyNew || (needsIDs() && !query.withIDs);
   if (isOutdated) return 0;
   const isFirst = !state;

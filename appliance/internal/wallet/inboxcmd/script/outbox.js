@@ -1,6 +1,6 @@
 // Shows all that waits in the outbox, what was given up, and what has left.
 /* global element, count, part, setText, showItems, button, stateTag, fullDate, ask, refresh, showFailure */
-/* exported showOutbox, tellOfSent */
+/* exported showOutbox, tellOfSent, clearNoteOfSent */
 'use strict';
 
 const outboxUI = {
@@ -13,11 +13,7 @@ const outboxUI = {
   write: part('write', HTMLElement),
 };
 
-const MAX_TOLD = 5; // messages in the note of what has left
 const tryFormat = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium' });
-
-/** @type {Queued[]} What has left since the owner has dismissed the note. */
-let sentLately = [];
 
 /** @param {State} state */
 function showOutbox({ waiting: all, offline }) {
@@ -84,16 +80,22 @@ function outboxButton(label, call, { key }) {
   return action;
 }
 
-/** @param {Queued[]} sent The command names each of them only once. */
+/**
+ * Replaces the note of what has left the outbox. The command names each message only once.
+ * @param {Queued[]} sent
+ */
 function tellOfSent(sent) {
-  if (sent.length === 0) return;
-  sentLately.push(...sent);
-  const lines = sentLately.slice(-MAX_TOLD).map(({ name, start }) =>
-    element('p', {}, 'Your message to ', element('bdi', {}, name), ' has been sent.', element('bdi', { className: 'start' }, start)));
-  if (sentLately.length > MAX_TOLD) lines.push(element('p', {}, `Before these, ${count(sentLately.length - MAX_TOLD, 'other')} left the outbox.`));
-  outboxUI.left.replaceChildren(element('div', { className: 'box line good' }, element('div', { className: 'grow' }, ...lines), button('Dismiss', () => {
-    sentLately = [];
+  const last = sent.at(-1);
+  if (!last) return;
+  const others = sent.length > 1 ? `, after ${count(sent.length - 1, 'other')}` : '';
+  const words = element('p', { className: 'grow' },
+    'Your message to ', element('bdi', {}, last.name), ` has been sent${others}.`, element('bdi', { className: 'start' }, last.start));
+  outboxUI.left.replaceChildren(element('div', { className: 'box line good' }, words, button('Dismiss', () => {
     outboxUI.write.focus();
-    outboxUI.left.replaceChildren();
+    clearNoteOfSent();
   })));
+}
+
+function clearNoteOfSent() {
+  outboxUI.left.replaceChildren();
 }

@@ -1,7 +1,7 @@
 // Hands a draft to the command, and never repeats it without the owner's consent.
 /* global readRange, readableFile, UnreadableFile, positionsChecked, mayGoUnclean, fileToSend, Refusal, ask, submit, reasonOf, refresh,
   attachmentsOf, keptDrafts, changeDraft, showDraft, warnOfDraft */
-/* exported sendDraft, clearUpDoubts */
+/* exported sendDraft, clearUpDoubts, followOutbox */
 'use strict';
 
 /**
@@ -18,6 +18,9 @@
 
 const REPEAT = 'An earlier attempt may have gone out, so this message may arrive twice. Send it anyway?';
 const REPEAT_CHANGED = 'An earlier version of this draft has gone out. Send this one too?';
+const SENT = 'Sent. The recipient\'s relay has your message.';
+const UNDER_WAY = 'Under way. The upload goes on while holdmail inbox runs.';
+const WAITS = 'Not sent yet. Your message waits in the outbox.';
 const SLOW_MILLISECONDS = 5000; // after which a text gets a button to stop it
 
 /**
@@ -71,8 +74,8 @@ async function isDue(draft) {
  * Ends an attempt at the command, which then knows its outcome for good.
  * @param {Attempt} attempt
  */
-function outcomeOf(attempt) {
-  attempt.outcome ??= ask('end', attempt.token);
+function outcomeOf(attempt, isStopped = false) {
+  attempt.outcome ??= ask(isStopped ? 'stop' : 'end', attempt.token);
   attempt.outcome.catch(() => { attempt.outcome = undefined; });
   return attempt.outcome;
 }
@@ -116,15 +119,15 @@ async function makeAttempt(draft, dropped, recipient, transfer) {
     showDraft();
   }).catch((error) => {
     if (error instanceof Refusal) throw error;
-    changeDraft(draft, 'sending', signal.aborted ? 'Stopping, unless it is too late…' : 'Sending…', { transfer: undefined });
-    return outcomeOf(attempt).catch(() => undefined);
+    changeDraft(draft, 'sending', signal.aborted ? 'Stopping…' : 'Sending…', { transfer: undefined });
+    return outcomeOf(attempt, signal.aborted).catch(() => undefined);
   });
   if (outcome?.state === 'not sent') signal.throwIfAborted();
   if (outcome && takeOutcome(draft, attempt, outcome)) {
-    if (signal.aborted) changeDraft(draft, draft.state, `It was too late to stop. ${draft.outcome || 'You can cancel the message in the outbox.'}`);
+    if (signal.aborted) changeDraft(draft, draft.state, `It was too late to stop. ${draft.outcome}`);
     return;
   }
-  changeDraft(draft, 'editing', '', { unconfirmed: attempt });
+  changeDraft(draft, 'editing', signal.aborted ? 'Stopped.' : '', { unconfirmed: attempt });
   warnOfDraft(draft, 'may not have gone out, because the response was lost. Its draft is kept.');
 }
 
@@ -170,8 +173,24 @@ function takeOutcome(draft, attempt, { state, reason, limit }) {
     return false;
   }
   if (attempt.hasGone || draft.unconfirmed === attempt) draft.unconfirmed = undefined;
+  const emptied = { text: '', files: [], folders: [], token: attempt.token };
   if (state === 'not sent') changeDraft(draft, 'refused', `Not sent: ${reason}`);
-  else if (state === 'waiting') changeDraft(draft, 'editing', '', { text: '', files: [], folders: [] }); // the state shows what waits
-  else changeDraft(draft, 'sent', 'Sent. The recipient\'s relay has your message.', { text: '', files: [], folders: [] });
+  else if (state === 'waiting') changeDraft(draft, 'queued', reason ? WAITS : UNDER_WAY, emptied);
+  else changeDraft(draft, 'sent', SENT, emptied);
   return true;
+}
+
+/**
+ * Shows at the button what has become of a message in the outbox. While a try is due, the outcome stays as it is.
+ * @param {Draft} draft
+ * @param {State} state
+ * @param {boolean} isComplete a visible page has asked for the state after the outbox took the message
+ */
+function followOutbox(draft, { waiting, sent }, isComplete) {
+  const queued = waiting.find(({ key }) => key === draft.token);
+  if (sent.some(({ key }) => key === draft.token)) changeDraft(draft, 'sent', SENT);
+  else if (!queued && isComplete) changeDraft(draft, 'queued', 'Your message is no longer in the outbox.');
+  else if (queued?.state === 'given up') changeDraft(draft, 'failed', `Given up: ${queued.cause}`);
+  else if (queued?.state === 'sending') changeDraft(draft, 'queued', UNDER_WAY);
+  else if (queued?.nextTry) changeDraft(draft, 'queued', `${WAITS} Cause: ${queued.cause}`);
 }

@@ -42,6 +42,7 @@
  * @property {[string[], boolean]} delete
  * @property {[{contact?: string, replyTo?: string, text: string, files: DraftFile[], folders: DraftFolder[]}, {token: string, refusal: string, limit: number}]} prepare
  * @property {[string, Outcome]} end
+ * @property {[string, Outcome]} stop
  * @property {[string, {}]} try
  * @property {[string, {}]} withdraw
  * @property {[string, {}]} accept

@@ -1,7 +1,7 @@
 // Runs the box for a reply or a new message. Drafts exist only in the memory of this tab.
 /* global element, part, setText, showItems, takeDropsAndPastes, closeAllBut, attachAll, shrinkingPlanOf, shrinkPhotos,
   uploadOf, folderItemOf, DroppedFolder, sendDraft, refresh */
-/* exported startWriting, writeTo, hideWriting, moveDraft, draftInSight, clearFailuresOfLink, changeDraft */
+/* exported startWriting, writeTo, hideWriting, moveDraft, draftInSight, queuedToken, clearFailuresOfLink, changeDraft */
 'use strict';
 
 /**
@@ -12,8 +12,8 @@
  * @property {string} text
  * @property {Upload[]} files
  * @property {DroppedFolder[]} folders
- * @property {'editing' | 'shrinking' | 'sending' | 'sent' | 'refused' | 'failed'} state 'refused' is an outcome from the command, and
- *   'failed' is any other failure.
+ * @property {'editing' | 'shrinking' | 'sending' | 'queued' | 'sent' | 'refused' | 'failed'} state 'queued' means that the outbox
+ *   has taken the message. 'refused' is an outcome from the command, and 'failed' is any other failure.
  * @property {string} outcome explains the state
  * @property {string} [token] of the last attempt
  * @property {number} [limit] as in the outcome of the last attempt
@@ -106,6 +106,11 @@ function keptDrafts() {
 
 function draftInSight() {
   return writing?.draft;
+}
+
+/** Returns the key of the message in the outbox whose outcome stands at the button. */
+function queuedToken() {
+  return writing?.draft.state === 'queued' ? writing.draft.token : undefined;
 }
 
 function isLocked() {
