@@ -2,6 +2,7 @@ package inboxcmd
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -56,7 +57,7 @@ func ownMessageOf(c opening.Copy) ownMessage {
 	return m
 }
 
-// copies is the part of the index for the owner's messages to contacts. Only a search needs them.
+// copies is the part of the index for the owner's messages to contacts and to proved senders. Only a search needs them.
 type copies struct {
 	version int // of the index when they were listed
 	byID    map[string]*item
@@ -64,12 +65,30 @@ type copies struct {
 	err     error
 }
 
+// findStrangers adds the proved senders who are no contacts to x.strangers. The saved words have only their digests, so it
+// opens one message of each. It reports false if some are left for another step.
+func (x *index) findStrangers() bool {
+	isKnown := func(digest string) bool { return digest == "" || x.names[digest] != "" || x.strangers[digest] != "" }
+	for _, it := range x.items {
+		if w, ok := x.words.byID[it.ID]; ok && isKnown(w.partner) {
+			continue
+		}
+		if !x.load(it) {
+			return false
+		}
+		if digest := digestOf(it.from); !isKnown(digest) {
+			x.strangers[digest], x.copies.version = it.from, 0
+		}
+	}
+	return true
+}
+
 // currentCopies lists the copies, unless nothing has changed.
 func (x *index) currentCopies() copies {
 	if x.copies.version == x.version {
 		return x.copies
 	}
-	var recipients []did.ID
+	recipients := slices.Collect(maps.Values(x.strangers))
 	for _, c := range x.book.List {
 		recipients = append(append(recipients, c.DID), x.book.FormerOf(c)...)
 	}
@@ -91,7 +110,7 @@ func (x *index) currentCopies() copies {
 // outlineOfCopy returns what a row and a search need of a copy. The contact is its recipient.
 func (x *index) outlineOfCopy(e sent.Entry) (opening.Message, words) {
 	c := x.mailbox.OpenCopy(e)
-	l := opening.Message{Proved: true, Contact: nameOf(x.book, e.To), Text: cmp.Or(c.Text, new("")), Attachments: c.Attachments}
+	l := opening.Message{Proved: true, Contact: recipientName(nameOf(x.book, e.To), e.To), Text: cmp.Or(c.Text, new("")), Attachments: c.Attachments}
 	w := wordsOf(l, e.To)
 	w.isLasting = c.Error == "" && e.Letter == "" // a send may still remove a pending copy
 	return l, w

@@ -38,18 +38,19 @@ type index struct {
 	mailbox  *receiving.Mailbox
 	stepTime time.Duration
 
-	mu       sync.Mutex // guards the rest, for the length of a step
-	received paths.Watch
-	own      paths.Watch
-	version  int     // rises when a conversation may have changed
-	items    []*item // newest first
-	byID     map[string]*item
-	copies   copies
-	book     contacts.Book
-	names    map[string]string // from namesIn
-	words    wordStore
-	searches map[string]map[string]bool // by search and id: whether a message without words matches
-	stepEnd  time.Time                  // zero until the present step has read a file
+	mu        sync.Mutex // guards the rest, for the length of a step
+	received  paths.Watch
+	own       paths.Watch
+	version   int     // rises when a conversation may have changed
+	items     []*item // newest first
+	byID      map[string]*item
+	copies    copies
+	book      contacts.Book
+	names     map[string]string // from namesIn
+	strangers map[string]did.ID // by digest; from findStrangers
+	words     wordStore
+	searches  map[string]map[string]bool // by search and id: whether a message without words matches
+	stepEnd   time.Time                  // zero until the present step has read a file
 }
 
 // item is an entry, with what the index has read of it.
@@ -94,7 +95,7 @@ func (x *index) reload() error {
 	x.version++
 	if book := x.mailbox.ReloadContacts(); x.byID == nil || !reflect.DeepEqual(book, x.book) { // the rows have the names of contacts
 		x.book, x.items, x.byID, x.searches = book, nil, map[string]*item{}, nil
-		x.copies, x.names = copies{}, nil
+		x.copies, x.names, x.strangers = copies{}, namesIn(book), map[string]did.ID{}
 		x.words.removeIf(func(_ string, w words) bool { return !w.isLasting })
 	}
 	changed, err := x.mailbox.List(func(e inbox.Entry) bool {

@@ -46,11 +46,10 @@ func (x *index) list(q listQuery) (list, error) {
 	if q.Open != "" {
 		result.Open, result.OpenGone = x.openRow(q.Open)
 	}
-	items := x.items
+	items, hasAll := x.items, true
 	if q.Search != "" {
-		own := x.currentCopies()
-		items = own.merged
-		x.loadWords()
+		own, isComplete := x.prepareSearch()
+		items, hasAll = own.merged, isComplete
 		if own.err != nil {
 			result.Problem = "The search leaves out your own messages: " + displayname.Line(own.err.Error())
 		}
@@ -79,6 +78,9 @@ func (x *index) list(q listQuery) (list, error) {
 		} else if isWanted {
 			result.Rows = append(result.Rows, it.row.at(*it))
 		}
+	}
+	if !hasAll {
+		result.Left = max(result.Left, 1)
 	}
 	if q.Search != "" && result.Left == 0 {
 		x.words.save(x.mailbox, x.pathOf)

@@ -19,9 +19,6 @@ func (x *index) matcher(search string) (_ func(*item) (matches, ok bool), hint s
 		return func(*item) (bool, bool) { return hint == "", true }, hint
 	}
 	fits := func(w words) bool { return (len(partners) == 0 || partners[w.partner]) && w.has(terms, x.names) }
-	if x.names == nil {
-		x.names = namesIn(x.book)
-	}
 	results := x.resultsOf(search)
 	return func(it *item) (bool, bool) {
 		if it.isCurrent() && !it.hasOpened() {
@@ -88,10 +85,16 @@ func cutContact(text string, book contacts.Book) (c contacts.Contact, after stri
 // hasOpened reports whether the gist is that of a message without an error.
 func (g *gist) hasOpened() bool { return g.row.Sender != unopened && g.row.Sender != lookingUp }
 
-// loadWords adds the words of earlier commands, and removes those of messages that are gone. The copies must be current.
-func (x *index) loadWords() {
+// prepareSearch adds the words of earlier commands, lists the copies, and removes the words of messages that are gone.
+// isComplete is false if some copies are left for another step.
+func (x *index) prepareSearch() (own copies, isComplete bool) {
 	x.words.load(x.mailbox)
-	x.words.removeIf(func(id string, _ words) bool { return x.pathOf(id) == "" })
+	isComplete = x.findStrangers()
+	own = x.currentCopies()
+	if isComplete {
+		x.words.removeIf(func(id string, _ words) bool { return x.pathOf(id) == "" })
+	}
+	return own, isComplete
 }
 
 // pathOf returns the file of a message or a copy, or "".

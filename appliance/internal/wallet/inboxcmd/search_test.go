@@ -2,10 +2,13 @@ package inboxcmd
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
 	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/receiving"
+	"github.com/holdmail/holdmail/appliance/internal/wallet/sent"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
 
@@ -80,4 +83,19 @@ func TestASearchFindsTheOwnersMessagesToContacts(t *testing.T) {
 	want(t, "row", fmt.Sprintln(r.Sender, r.Name, r.State, r.Files), "self ben sent 1\n")
 	want(t, "it closes after the search", o.stateFor(listQuery{Open: r.ID}).OpenGone, false)
 	want(t, "text", wallettest.Ask[ownMessage](t, o.page, "copy", r.ID).Text, text)
+}
+
+func TestASearchFindsAnswersToStrangers(t *testing.T) {
+	first := newOwner(t)
+	cleo := first.meet("cleo")
+	id := first.get(cleo.key, "hello")
+	must(t, os.Remove(first.flags.Contacts))
+	first.flags.Private = true
+	o := newOwner(t, func(f *receiving.FetchFlags) { *f = first.flags })
+	want(t, "state", o.send(draft{ReplyTo: id, Text: "welcome"}), sent.Sent)
+	want(t, "search", o.list("welcome"), "welcome")
+
+	later := newOwner(t, func(f *receiving.FetchFlags) { *f = first.flags }) // it has only the saved words
+	want(t, "a later search", later.list("welcome"), "welcome")
+	want(t, "name", later.state("welcome").Rows[0].Name, "the stranger "+hashName(cleo.DID()))
 }
