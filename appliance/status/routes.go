@@ -23,6 +23,8 @@ type Routes struct {
 	// count ends a week after the last one.
 	StepsLeftOut int64      `json:"stepsLeftOut,omitempty"`
 	LastLeftOut  *time.Time `json:"lastLeftOut,omitempty"`
+	// ShortLink is the short link of one owner, if it is at the address by which the owner has called the relay.
+	ShortLink string `json:"shortLink,omitempty"`
 }
 
 // Target is a place that delivery policies name, and for which copies wait or have failed.

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/config"
@@ -17,6 +18,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload"
 	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload/directory"
 	"github.com/holdmail/holdmail/appliance/internal/relay/openpayload/relay"
+	"github.com/holdmail/holdmail/appliance/internal/relay/owners"
 	"github.com/holdmail/holdmail/appliance/policy"
 	"github.com/holdmail/holdmail/appliance/status"
 	"github.com/holdmail/holdmail/ratelimit/membudget"
@@ -78,6 +80,24 @@ func (a *Appliance) reportFor(ctx context.Context, owner did.ID) (r status.Route
 		}
 	}
 	return a.dispatch.ReportFor(ctx, string(owner), boxes...)
+}
+
+// reportAt returns reportFor for the callers of an endpoint. It adds a short link only if that shows no other name of the relay.
+func (a *Appliance) reportAt(endpoint string) func(context.Context, did.ID) (status.Routes, error) {
+	return func(ctx context.Context, owner did.ID) (status.Routes, error) {
+		r, err := a.reportFor(ctx, owner)
+		file, ok := a.owners.(*owners.File)
+		if !ok || endpoint == "" || file.List().NameOf(owner) == "" {
+			return r, err
+		}
+		links, _ := ShortLinks(a.config, owner, file.List().NameOf(owner)) // config check says why there is none
+		for _, link := range links {                                       // the last one works behind each proxy
+			if strings.HasPrefix(link, strings.TrimSuffix(endpoint, a.config.BasePath)+"/") {
+				r.ShortLink = link
+			}
+		}
+		return r, err
+	}
 }
 
 // envelopeMemory returns how much memory the envelopes that are being sent may take. The largest one fits,
