@@ -226,7 +226,7 @@ func checkInboxContacts(t *testing.T, b *tab) {
 func checkInboxDeleting(t *testing.T, b *tab) {
 	r, ann, _ := annAndBen(t)
 	b.openInbox(t, ann)
-	b.sees(t, "body", ann.link(t), "No mail here")
+	b.sees(t, "body", ann.link(t), "Only this machine can reach this link", "No mail here")
 	ann.getsBacklog(t, r, "keep", 2, 0)
 	ann.getsBacklog(t, r, "spam", 3, 0)
 	b.do(t, "click", "#fetch")

@@ -71,6 +71,7 @@ func checkInboxConversationDeleting(t *testing.T, b *tab) {
 	search("from:ben", "2 matches")
 	b.chooseRow(t, "joke")
 	b.sees(t, "#turns", "haha")
+	b.finds(t, "conversationUI.delete.getBoundingClientRect().bottom <= conversationUI.turns.getBoundingClientRect().top", "true")
 	b.do(t, "click", "#delete-conversation")
 	b.finds(t, "question", "Delete 2"+what+"1 from Ben\n1 from you to Ben")
 	b.sees(t, "#summary", "0 matches")
@@ -190,6 +191,7 @@ func checkInboxOutcomes(t *testing.T, b *tab, look func(*testing.T, string)) {
 	for _, text := range []string{"first", "second"} {
 		refuse()
 		outcomeOf(t, ben.command("send", "Ann", text, "--retry", "0"))
+		b.sees(t, "#waiting", text)
 		accept()
 		b.sees(t, "#left", text)
 	}

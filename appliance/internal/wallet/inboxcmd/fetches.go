@@ -84,7 +84,7 @@ func (f *fetches) see() {
 	}
 }
 
-// watchWhileSeen runs watch whenever a page is visible, until ctx ends. watch is Mailbox.Watch.
+// watchWhileSeen runs watch whenever a page is visible, until ctx ends. watch is like Mailbox.Watch.
 func (f *fetches) watchWhileSeen(ctx context.Context, watch func(context.Context, func(error))) {
 	for {
 		select {

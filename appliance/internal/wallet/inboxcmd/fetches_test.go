@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/internal/cli"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/notice"
 )
@@ -78,3 +80,32 @@ func TestTheNewestEventOfACauseReplacesTheEarlierOnes(t *testing.T) {
 	want(t, "notices", len(n.all()), 1)
 	want(t, "text", n.all()[0].Text, "4 refused")
 }
+
+func TestARelayThatHangsHasAWarningWithinHalfAMinute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var hangs atomic.Bool
+		relay, err := client.New("http://relay.test")
+		must(t, err)
+		relay.HTTP.Transport = transportFunc(func(r *http.Request) (*http.Response, error) {
+			if hangs.Load() {
+				<-r.Context().Done()
+			}
+			return nil, errors.New("a failure that a fetch reports")
+		})
+		f := fetches{notices: new(notices)}
+		go f.probe(t.Context(), relay.URL(), func(context.Context, string) (*client.Client, error) { return relay, nil })
+		warningsAfter := func(isHanging bool) int {
+			synctest.Wait()
+			hangs.Store(isHanging)
+			time.Sleep(29 * time.Second)
+			return len(f.notices.all())
+		}
+		want(t, "while it hangs", warningsAfter(true), 1)
+		want(t, "later", warningsAfter(true), 1)
+		want(t, "once it responds", warningsAfter(false), 0)
+	})
+}
+
+type transportFunc func(*http.Request) (*http.Response, error)
+
+func (f transportFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }

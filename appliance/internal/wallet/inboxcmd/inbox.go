@@ -104,7 +104,7 @@ func (s *server) serve(ctx context.Context, l net.Listener) error {
 	} else {
 		running.Go(func() { retrier.Follow(ctx) })
 		running.Go(func() { s.fetches.run(ctx, s.fetchOnce) })
-		running.Go(func() { s.fetches.watchWhileSeen(ctx, s.mailbox.Watch) })
+		running.Go(func() { s.fetches.watchWhileSeen(ctx, s.watch) })
 	}
 	running.Go(func() { localserver.Serve(ctx, l, s.page.Handler(s.routes()), slog.Default()) })
 	for times.Sleep(ctx, pollInterval) == nil {

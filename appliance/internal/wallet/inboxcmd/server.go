@@ -63,6 +63,7 @@ type server struct {
 
 	calls     sync.RWMutex // has a reader for each call that runs
 	lastFiles atomic.Pointer[attachments]
+	shortLink atomic.Pointer[string] // never nil
 }
 
 // command tells a page whether a new link leads to the command that has served it.
@@ -77,6 +78,7 @@ func newServer(ctx context.Context, f receiving.FetchFlags, version cli.Version)
 	s = &server{flags: f, page: localserver.NewPage(html, "holdmail inbox")}
 	s.command = command{Version: fmt.Sprintf("%s %x", version, sha256.Sum256([]byte(html))), Run: rand.Text()} // a build may have no version
 	s.flags.Notify = s.notices.take
+	s.shortLink.Store(new(""))
 	s.backlogs = sending.NewBacklogs(s.flags.CorrespondentFlags)
 	s.fetches = fetches{requests: make(chan struct{}, 1), sightings: make(chan struct{}, 1), notices: &s.notices}
 	if err := cli.Parse(&s.writer.LetterFlags, "--retry=0"); err != nil { // this reads the environment variables of send
@@ -164,7 +166,8 @@ type state struct {
 	Sent    []queued     `json:"sent"` // what has left the outbox since a visible page has last asked
 	Command command      `json:"command"`
 	Offline bool         `json:"offline"`
-	Link    string       `json:"link"`
+	Link    string       `json:"link"` // the long one, which stands for the identity
+	OwnLink ownLink      `json:"ownLink"`
 	draftLimits
 	ContactFlags string `json:"contactFlags"`
 }
@@ -188,7 +191,8 @@ func (s *server) state(q listQuery) (state, error) {
 	}
 	limits := draftLimits{sending.MaxDraftBytes, didcrypt.MaxAttachments, folder.MaxEntries, folder.MaxLevels}
 	return state{list: list, Fetch: fetch, Notices: s.notices.all(), Waiting: waiting, Sent: s.queuedOf(sent, list.Contacts),
-		Command: s.command, Offline: s.flags.Offline, Link: s.mailbox.Link(), draftLimits: limits, ContactFlags: s.mailbox.ContactFlags()}, err
+		Command: s.command, Offline: s.flags.Offline, Link: s.mailbox.Link(), OwnLink: s.ownLink(),
+		draftLimits: limits, ContactFlags: s.mailbox.ContactFlags()}, err
 }
 
 func (s *server) fetch(none) (none, error) {

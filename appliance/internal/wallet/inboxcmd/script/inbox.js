@@ -19,6 +19,8 @@ const pageUI = {
   empty: part('empty', HTMLElement),
   own: part('own', HTMLElement),
   link: part('link', HTMLElement),
+  local: part('local', HTMLElement),
+  invite: part('invite', HTMLElement),
   copy: part('copy', HTMLButtonElement),
   reading: part('reading', HTMLElement),
 };
@@ -127,7 +129,7 @@ async function fetchMail() {
 
 async function copyLink() {
   getSelection()?.selectAllChildren(pageUI.link); // the keyboard can then copy it if the browser refuses
-  await navigator.clipboard.writeText(state.link);
+  await navigator.clipboard.writeText(state.ownLink.url);
   setText(pageUI.copy, 'Copied');
   setTimeout(setText, 3000, pageUI.copy, 'Copy your link');
 }
@@ -164,7 +166,9 @@ async function update() {
   document.title = state.unread > 0 ? `Inbox (${state.unread})` : 'Inbox';
   setText(pageUI.fetched, fetchText(wasAsking || asksForMail));
   setText(pageUI.received, state.fetch.bytes < LONG_FETCH_BYTES ? '' : size(state.fetch.bytes));
-  setText(pageUI.link, state.link);
+  setText(pageUI.link, state.ownLink.url);
+  pageUI.local.hidden = !state.ownLink.isLocal;
+  pageUI.invite.hidden = state.ownLink.isLocal;
   pageUI.fetch.hidden = state.offline;
   pageUI.own.hidden = pageUI.actions.hidden = pageUI.panes.hidden = false;
   clearUpDoubts();

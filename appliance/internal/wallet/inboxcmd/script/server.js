@@ -22,8 +22,8 @@
  * @typedef {{rows: Row[], matches: number, ids: string[], hint: string, left: number, total: number, unread: number, open: Row | null, openGone: boolean,
  *   contacts: {name: string, did: string}[], version: number, problem: string,
  *   fetch: {pending: number, bytes: number, succeeded?: string, failed: boolean}, notices: Notice[], waiting: Queued[], sent: Queued[],
- *   command: {version: string, run: string}, offline: boolean, link: string, maxDraftBytes: number, maxAttachments: number,
- *   maxFolderEntries: number, maxFolderDepth: number, contactFlags: string}} State
+ *   command: {version: string, run: string}, offline: boolean, link: string, ownLink: {url: string, isLocal: boolean},
+ *   maxDraftBytes: number, maxAttachments: number, maxFolderEntries: number, maxFolderDepth: number, contactFlags: string}} State
  * @typedef {{name: string, bytes: number, modified: number}} DraftFile
  * @typedef {{name: string, modified: number, entries: {path: string, isFolder: boolean, bytes: number, checksum: number, modified: number}[]}} DraftFolder
  *
