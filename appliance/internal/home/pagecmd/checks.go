@@ -18,8 +18,26 @@ import (
 	"github.com/holdmail/holdmail/appliance/webhook/pull/journal"
 )
 
-// checkInterval is the least time between two runs of the checks, which call the relay and each program.
-const checkInterval = time.Minute
+// The checks call the relay and each program, so there is a pause between two runs.
+const (
+	checkInterval   = time.Minute
+	recheckInterval = 2 * time.Second // takes its place once the situation has changed
+)
+
+// situation sums up what both the checks and the rest of the page tell: pull, the relay, the hooks and the failed events.
+func (s *server) situation(ctx context.Context, now state) string {
+	last := s.lastStatus()
+	facts := []any{now.Pull.Title, last == nil || last.Stopped, now.Relay.Tone, now.Hooks}
+	if now.Events != nil {
+		failed, _ := s.log.list(ctx, query{failed: true, limit: screenRows}) // the list reports a log that cannot be read
+		for _, e := range failed {
+			for _, t := range e.Targets {
+				facts = append(facts, e.Number, t.State, t.MadeUpBy)
+			}
+		}
+	}
+	return fmt.Sprint(facts)
+}
 
 // checks has the findings of doctor home, without making its caller wait. It is safe for concurrent use.
 type checks struct {
@@ -30,19 +48,26 @@ type checks struct {
 	isRunning bool
 	ended     time.Time
 	found     []doctor.Finding
+	situation string // in which the checks for found began
 }
 
-// cards returns the last problems and hints, and their time. It starts the checks if these are old. They end with ctx.
-func (c *checks) cards(ctx context.Context, m mask) (cards []card, checked time.Time) {
+// cards returns the last problems and hints, their time, and whether they are from another situation. It starts the checks
+// if they are, or if they are old. The checks end with ctx.
+func (c *checks) cards(ctx context.Context, situation string, m mask) (cards []card, checked time.Time, isOutdated bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.isRunning && ctx.Err() == nil && time.Since(c.ended) >= checkInterval {
+	interval := checkInterval
+	isOutdated = situation != c.situation
+	if isOutdated {
+		interval = recheckInterval
+	}
+	if !c.isRunning && ctx.Err() == nil && time.Since(c.ended) >= interval {
 		c.isRunning = true
 		c.calls.Go(func() {
 			found := c.run(ctx)
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			c.found, c.ended, c.isRunning = found, time.Now(), false
+			c.found, c.situation, c.ended, c.isRunning = found, situation, time.Now(), false
 		})
 	}
 	var hints []card
@@ -53,7 +78,7 @@ func (c *checks) cards(ctx context.Context, m mask) (cards []card, checked time.
 			hints = append(hints, card{neutral, m.show(f.Text), m.show(f.Hint)})
 		}
 	}
-	return append(cards, hints...), c.ended
+	return append(cards, hints...), c.ended, isOutdated
 }
 
 // wait returns once no check runs. The context of cards must have ended.

@@ -44,7 +44,7 @@ func TestTheChecksRunOnceAMinute(t *testing.T) {
 		runs := 0
 		c := checks{run: func(context.Context) []doctor.Finding { runs++; return nil }}
 		for range 150 {
-			c.cards(t.Context(), maskFor(nil))
+			c.cards(t.Context(), "", maskFor(nil))
 			c.wait()
 			time.Sleep(time.Second)
 		}

@@ -164,13 +164,31 @@ func (b *browser) tabTo(selector string) {
 	b.Fatalf("the keyboard does not reach %s", selector)
 }
 
-// click clicks the first element of a selector with the mouse.
+// aim scrolls to the first element of a selector, and returns its centre. The page does not get the next click if that misses.
+const aim = `((e) => {
+	window.aiming?.abort();
+	Object.assign(window, { aiming: new AbortController(), isHit: false });
+	addEventListener('click', (click) => {
+		isHit = e.contains(click.target);
+		if (isHit) return;
+		click.stopPropagation();
+		click.preventDefault();
+	}, { capture: true, once: true, signal: aiming.signal });
+	e.scrollIntoView({ block: 'nearest' });
+	const r = e.getBoundingClientRect();
+	return [r.x + r.width / 2, r.y + r.height / 2];
+})(document.querySelector(%q))`
+
+// click clicks the first element of a selector with the mouse. It tries again if new findings have moved the element.
 func (b *browser) click(selector string) {
 	b.Helper()
-	var x, y float64
-	_, err := fmt.Sscanf(b.eval(`((e) => { e.scrollIntoView({ block: 'nearest' }); const r = e.getBoundingClientRect(); return [r.x + r.width / 2, r.y + r.height / 2]; })(document.querySelector(%q))`, selector), "%f,%f", &x, &y)
-	check(b, err)
-	for _, kind := range []string{"mousePressed", "mouseReleased"} {
-		b.send("Input.dispatchMouseEvent", object{"type": kind, "x": x, "y": y, "button": "left", "clickCount": 1})
-	}
+	await(b, "a click on "+selector, func() bool {
+		var x, y float64
+		_, err := fmt.Sscanf(b.eval(aim, selector), "%f,%f", &x, &y)
+		check(b, err)
+		for _, kind := range []string{"mousePressed", "mouseReleased"} {
+			b.send("Input.dispatchMouseEvent", object{"type": kind, "x": x, "y": y, "button": "left", "clickCount": 1})
+		}
+		return b.eval("isHit") == "true"
+	})
 }

@@ -22,7 +22,8 @@ type row struct {
 	Hook     string    `json:"hook"` // is a label
 	Type     string    `json:"type"` // is "" unless the hook names a sender that has types
 	Method   string    `json:"method"`
-	Outcomes []outcome `json:"outcomes"` // has one for each target
+	Outcomes []outcome `json:"outcomes"`        // has one for each target
+	Found    []excerpt `json:"found,omitempty"` // has one for each word of the search
 }
 
 // outcome is what became of an event at one target, in short.
@@ -78,6 +79,7 @@ type event struct {
 	Signature  string      `json:"signature,omitempty"`
 	Headers    [][2]string `json:"headers"`
 	Results    []result    `json:"results"`
+	Earlier    []result    `json:"earlier,omitempty"`  // has the results that replays on this page have replaced, the newest first
 	Obstacle   string      `json:"obstacle,omitempty"` // says why it waits, if no try will
 	IsReplayed bool        `json:"isReplayed"`         // is true from a replay until its first result
 }
@@ -116,6 +118,10 @@ func (s *server) event(e journal.Entry, r webhook.Request, m mask) event {
 		if t.State == journal.Waiting && (t.Chosen || t.Marked) && t.Tries == 0 && t.Error == "" && shown.Obstacle == "" {
 			shown.IsReplayed = true
 		}
+	}
+	for _, t := range s.earlierTries(e) {
+		t.NextTry, t.Running = time.Time{}, time.Time{}
+		shown.Earlier = append(shown.Earlier, resultOf(t, m))
 	}
 	return shown
 }

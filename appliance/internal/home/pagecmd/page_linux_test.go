@@ -25,7 +25,8 @@ func inBrowser(c *computer) (b *browser, host string) {
 	c.Helper()
 	s, host := c.startPage()
 	b = startChromium(c.TB)
-	await(c.TB, "the findings, which move the list down", func() bool { _, checked := s.checks.cards(c.Context(), maskFor(nil)); return !checked.IsZero() })
+	v := login(c.TB, s.page.Link(host))
+	await(c.TB, "the findings, which move the list down", func() bool { return !v.state("").IsChecking })
 	b.open(s.page.Link(host))
 	b.sees("#pull", "pull")
 	return b, host
@@ -114,6 +115,97 @@ func TestTheKeyboardOpensFiltersReadsAndReplaysAndMarkupStaysText(t *testing.T) 
 	hasNoMarkup()
 }
 
+func TestTheListAgreesWithTheSearchBoxAfterEscape(t *testing.T) {
+	c := newComputer(t)
+	c.save(sent{hook: "site", body: "apple"}, sent{hook: "site", body: "pear"})
+	b, _ := inBrowser(c)
+	want := func(box, ids string) {
+		t.Helper()
+		b.sees("#rows td:last-child", "^"+ids+"$")
+		if got := b.eval("[byID('search').value, chosen('search')]"); got != box+","+box {
+			t.Fatalf("the box and the address have %q, want %q in both", got, box)
+		}
+	}
+	b.tabTo("#search")
+	b.send("Input.insertText", object{"text": "apple"})
+	want("apple", "1")
+	b.tabTo("#rows a")
+	b.press("Enter")
+	b.sees("#lines", "apple")
+	b.eval("byID('search').focus()")
+	b.press("Escape")
+	want("", "2|1")
+	b.sees("#lines", "apple")
+	b.press("Escape")
+	b.sees("#event", "^$")
+	b.eval("(history.go(-2), 0)")
+	want("apple", "1")
+}
+
+func TestTheSearchShowsWhereItFindsOutputAndIDs(t *testing.T) {
+	c := newComputer(t)
+	failed := journal.Target{State: journal.SetAside, Tries: 1, Stdout: "building\nİİ no such Layout <b>\nend", Stderr: "login swordfish failed"}
+	c.save(sent{hook: "site", headers: [][2]string{{"X-Token", "swordfish"}}, body: `{"ref":"main"}`, target: failed}, sent{hook: "shop"})
+	b, _ := inBrowser(c)
+	for _, tt := range [][2]string{
+		{"layout main", `^output: İİ no such Layout <b>|Layout|body: {"ref":"main"}|main$`},
+		{"login", "^output: login " + masked + " failed|login$"},
+		{"2", "^id: 2|2$"},
+		{"d1", "^delivery: d1|d1$"},
+	} {
+		b.eval("choose({ search: %q })", tt[0])
+		b.sees(".found, mark", tt[1])
+	}
+	b.eval("choose({ search: 'swordfish' })")
+	b.sees("#why", "No event matches")
+}
+
+func TestAReplayKeepsEarlierTriesAndIsNamedOnlyIfSomethingRan(t *testing.T) {
+	c := newComputer(t)
+	c.save(sent{hook: "site", target: refused()}, sent{hook: "gone", target: refused()})
+	b, _ := inBrowser(c)
+	b.eval("choose({ event: 2 })")
+	b.sees("#results", "no such branch")
+	b.tabTo("#replay")
+	b.press("Enter")
+	b.sees("#replayed", "^Nothing has run: waits")
+
+	b.eval("choose({ event: 1 })")
+	b.sees("#facts", "Event 1 ")
+	b.tabTo("#replay")
+	b.press("Enter")
+	b.sees("#replayed", "^Replayed on ")
+	b.send("Page.reload", nil)
+	b.sees("#results .state, #earlier .state", "^200 accepted|400 refused$")
+	b.sees("#earlier", "no such branch")
+}
+
+func TestTheCardOfProblemsFollowsTheRestOfThePage(t *testing.T) {
+	c := newComputer(t)
+	c.save(sent{hook: "site", target: journal.Target{State: journal.SetAside, Tries: 1}})
+	b, _ := inBrowser(c)
+	// The answer that changes the list or the card of pull also ends the old problem.
+	wantGone := func(problem string) {
+		t.Helper()
+		if got := b.text("#findings"); strings.Contains(got, problem) && !strings.HasPrefix(got, "Checking again") {
+			t.Fatalf("the card still says %q", got)
+		}
+		await(t, "the end of "+problem, func() bool { return !strings.Contains(b.text("#findings"), problem) })
+	}
+	b.sees("#findings", "pull has not run")
+	c.startPull()
+	b.sees("#pull h2", "^pull is running$")
+	wantGone("pull has not run")
+
+	b.sees("#findings", "set aside: 1")
+	b.eval("choose({ event: 1 })")
+	b.sees("#facts", "Event 1 ")
+	b.tabTo("#replay")
+	b.press("Enter")
+	b.sees("#rows .state", "^200 accepted$")
+	wantGone("set aside: 1")
+}
+
 func TestBothStreamsOpenAtTheirEnd(t *testing.T) {
 	c := newComputer(t)
 	long := strings.Repeat("line\n", 200)
@@ -140,7 +232,7 @@ func TestAClickReplaysAndShowsTheResultWhilePullIsStopped(t *testing.T) {
 	b.sees("#results", "no such branch")
 	b.click("#replay")
 	b.sees("#replayed", ": 200 accepted")
-	b.sees(".result .state, #rows .state", "^200 accepted|200 accepted$")
+	b.sees("#results .state, #rows .state", "^200 accepted|200 accepted$")
 	if got := c.handed.Load(); got != 1 {
 		t.Errorf("the program has had %d requests, want 1", got)
 	}

@@ -37,6 +37,8 @@ func (s *server) replay(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	s.keepTries(stored.Entry)
+	defer s.searches.forget(number)
 	run := s.replayOwed
 	if r.FormValue("again") != "" {
 		run = s.replayAnyway
@@ -51,6 +53,28 @@ func (s *server) replay(w http.ResponseWriter, r *http.Request) error {
 	}
 	s.page.SendJSON(w, s.rows(found, maskFor(s.knownHooks(), found...)))
 	return nil
+}
+
+// keepTries remembers the results of an event, which a replay removes from the log.
+func (s *server) keepTries(e journal.Entry) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, t := range e.Targets {
+		if t.Tries > 0 && !hasTry(s.tries[e.Number], t) {
+			s.tries[e.Number] = slices.Insert(s.tries[e.Number], 0, t)
+		}
+	}
+}
+
+// earlierTries returns the remembered results that an event no longer has, the newest first.
+func (s *server) earlierTries(e journal.Entry) []journal.Target {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(s.tries[e.Number]), func(t journal.Target) bool { return hasTry(e.Targets, t) })
+}
+
+func hasTry(all []journal.Target, t journal.Target) bool {
+	return slices.ContainsFunc(all, func(o journal.Target) bool { return o.To == t.To && o.Tries == t.Tries && o.LastTry.Equal(t.LastTry) })
 }
 
 func idsOf(e journal.Entry) []string { return []string{strconv.FormatUint(e.Number, 10)} }

@@ -2,6 +2,7 @@ package pagecmd
 
 import (
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"slices"
 	"strings"
@@ -50,6 +51,22 @@ func TestALongSearchGoesOnWithEachCallAndFindsNewEvents(t *testing.T) {
 	}
 	c.post(sent{hook: "site", body: "another needle"})
 	await(t, "the new event", func() bool { return len(v.state("search=needle").Events) == 2 })
+}
+
+func TestASearchFollowsTheResultsOfAnOldEvent(t *testing.T) {
+	c := newComputer(t)
+	c.save(slices.Repeat([]sent{{hook: "site"}}, 2*screenRows)...)
+	program := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "needle", http.StatusBadRequest) }))
+	defer program.Close()
+	c.writeHooks("site " + idOf("site") + " to=" + program.URL + "\n")
+	v := c.visit()
+	if got := v.state("search=needle"); len(got.Events) != 0 {
+		t.Fatalf("before the replay: got %s, want no event", span(got))
+	}
+	answerOf[[]row](v, "POST", "events/1/replay?again=1")
+	if got := span(v.state("search=needle")); !strings.HasPrefix(got, "1-1") {
+		t.Errorf("after the replay: got %s, want event 1", got)
+	}
 }
 
 func TestNewerLeadsToTheScreenAbove(t *testing.T) {

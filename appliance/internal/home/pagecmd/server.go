@@ -45,10 +45,11 @@ type server struct {
 
 	replaying sync.RWMutex // has a reader for each replay that runs
 
-	mu    sync.Mutex           // guards the rest
-	hooks []pull.Hook          // as they were last read without an error
-	known map[string]pull.Hook // each hook that was ever read, by its id
-	ids   map[string]string    // of the hooks without a name, by their labels
+	mu    sync.Mutex                  // guards the rest
+	hooks []pull.Hook                 // as they were last read without an error
+	known map[string]pull.Hook        // each hook that was ever read, by its id
+	ids   map[string]string           // of the hooks without a name, by their labels
+	tries map[uint64][]journal.Target // has the results from before replays, by the numbers of events
 }
 
 func newServer(ctx context.Context, f deliverylog.Flags) (*server, error) {
@@ -66,7 +67,7 @@ func newServer(ctx context.Context, f deliverylog.Flags) (*server, error) {
 	}
 	s := &server{
 		ctx: ctx, flags: f, page: localserver.NewPage(document, "holdmail hook page"), hooksFile: hooksFile,
-		known: map[string]pull.Hook{}, ids: map[string]string{},
+		known: map[string]pull.Hook{}, ids: map[string]string{}, tries: map[uint64][]journal.Target{},
 		log:   &logReader{folder: folder, key: key, hooksFile: hooksFile, answerTimeout: deliverylog.AnswerTimeout},
 		relay: &relayWatch{ask: askRelay(f.Settings, f.Key, f.State)},
 	}
@@ -186,6 +187,8 @@ type state struct {
 	// Findings has the problems and hints of doctor home at the time Checked.
 	Findings []card    `json:"findings,omitempty"`
 	Checked  time.Time `json:"checked,omitzero"`
+	// IsChecking means that the page has changed since Checked, so the checks run again.
+	IsChecking bool `json:"isChecking,omitempty"`
 	// HandsOver is true while pull runs, or a replay in its place.
 	HandsOver bool `json:"handsOver"`
 	// First has the commands that lead to a first event.
@@ -219,6 +222,9 @@ func (s *server) sendState(w http.ResponseWriter, r *http.Request) error {
 	} else {
 		now.Events, now.HasOlder = s.rows(entries[:min(len(entries), screenRows)], m), len(entries) > screenRows
 		now.Open = s.versionAt(r.Context(), open, entries)
+		for i, e := range now.Events {
+			now.Events[i].Found = chosen.search.result(e.Number).found
+		}
 	}
 	if len(entries) == 0 {
 		now.First = firstCommands(hooks, chosen.hook)
@@ -230,7 +236,7 @@ func (s *server) sendState(w http.ResponseWriter, r *http.Request) error {
 		now.Pull = s.pullCard(now.HandsOver, entries, m)
 	}
 	now.Relay = s.relay.card(s.ctx, now.Pull.Tone == good, m)
-	now.Findings, now.Checked = s.checks.cards(s.ctx, maskFor(append(s.unnamed(), known...)))
+	now.Findings, now.Checked, now.IsChecking = s.checks.cards(s.ctx, s.situation(r.Context(), now), maskFor(append(s.unnamed(), known...)))
 	s.page.SendJSON(w, now)
 	return nil
 }
