@@ -8,7 +8,7 @@ import (
 )
 
 // Store is the mail that the relay keeps, and the file that it is in. The figures of the mail include
-// expired messages that the relay has not removed yet.
+// expired messages that the relay has not removed yet. Each envelope counts as a message, also a part of a large file.
 type Store struct {
 	Mailboxes   int        `json:"mailboxes"` // empty ones do not count
 	Messages    int64      `json:"messages"`
@@ -17,6 +17,10 @@ type Store struct {
 	MaxBytes    int64      `json:"maxBytes"`
 	Oldest      *time.Time `json:"oldest,omitempty"`  // arrival of the oldest message
 	Partial     bool       `json:"partial,omitempty"` // what the reference service has changed is not all counted yet
+
+	// MaxMailboxBytes and MaxMailboxMessages are the limits of one mailbox. An older relay leaves them 0.
+	MaxMailboxBytes    int64 `json:"maxMailboxBytes,omitempty"`
+	MaxMailboxMessages int64 `json:"maxMailboxMessages,omitempty"`
 
 	Server     string `json:"server,omitempty"`     // URL of the Redis server; empty for other engines
 	Durability string `json:"durability,omitempty"` // what a crash or a failover of the Redis server loses, in words
@@ -57,7 +61,7 @@ type PolicyRoom struct {
 
 // Summary returns how much mail there is, in one line. It begins with the problem, if there is one.
 func (s Store) Summary() string {
-	held := fmt.Sprintf("%d of %d messages, %s of %s", s.Messages, s.MaxMessages, spelling.SizeText(s.Bytes), spelling.SizeText(s.MaxBytes))
+	held := fmt.Sprintf("%s of %s, %d of %d envelopes", spelling.SizeText(s.Bytes), spelling.SizeText(s.MaxBytes), s.Messages, s.MaxMessages)
 	if s.Problem == "" {
 		return held
 	}
@@ -108,5 +112,5 @@ func (l LeftBehind) Summary() string {
 	if l.Partial {
 		atLeast = "at least "
 	}
-	return fmt.Sprintf("mail is left behind in %s, which the relay has used before (%smessages: %d, webhook deliveries: %d)", l.Store, atLeast, l.Messages, l.Deliveries)
+	return fmt.Sprintf("mail is left behind in %s, which the relay has used before (%senvelopes: %d, webhook deliveries: %d)", l.Store, atLeast, l.Messages, l.Deliveries)
 }

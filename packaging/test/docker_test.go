@@ -97,7 +97,7 @@ func keepsItsVolume(g guest) {
 	g.run("git pull --quiet; up; docker compose exec holdmail /holdmail version", "7f3a7dca")
 	g.run("export DOCKER_BUILDKIT=0\n"+g.docs(dockerPage, "Upgrade")[0], "Step 1/")
 	g.wantVersion()
-	g.run(readMail+"; relay status | grep '^messages  *0 of'", "| old")
+	g.run(readMail+"; relay status | grep '^envelopes  *0 of'", "| old")
 	g.wantOwnHints(g.run("docker compose stop; docker compose run --rm -T holdmail restore - <mail.db"))
 	g.run(g.docs(dockerPage, "Go back after an upgrade")[0]+"\ndocker compose exec holdmail /holdmail status", "7f3a7dca", " 1 of ")
 	g.run("docker compose build")

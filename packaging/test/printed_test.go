@@ -60,7 +60,7 @@ echo "PS1='[\$?] ann$ '" >>/home/ann/.profile`)
 	b.run(t, "echo '"+setting+";' >/etc/nginx/conf.d/size.conf; systemctl restart nginx")
 	s.press("y\n")
 	lines := printed(s.healthy("--largest https://mail.example.org/didcomm\n\ntesting https://mail.example.org/didcomm: PASS\n", "MB in the form of your link"))
-	b.run(t, "holdmail status | grep '^messages  *0 of'")
+	b.run(t, "holdmail status | grep '^envelopes  *0 of'")
 	b.runAs(t, "bob", strings.Join(lines[len(lines)-3:], "\n"))
 	s.run("holdmail read", "  | Hello\n")
 

@@ -41,7 +41,7 @@ func TestSystemctlStatusSaysHowTheRelayIs(t *testing.T) {
 	b := boot(t, "trixie")
 	install(t, b)
 	deposit(t, b)
-	b.await(t, recovery, "systemctl status holdmail | grep 'Status: \"1 of 500000 messages, [0-9]* bytes of 256 MiB\"'")
+	b.await(t, recovery, "systemctl status holdmail | grep 'Status: \"[0-9]* bytes of 256 MiB, 1 of 500000 envelopes\"'")
 	b.run(t, "echo ARCHON_BIND_ADDRESS=192.0.2.7 >>/etc/holdmail/holdmail.env")
 	b.fails(t, "systemctl restart holdmail", "")
 	// systemd forgets the status during each try.

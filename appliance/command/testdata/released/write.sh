@@ -456,7 +456,7 @@ write_used() {
 	stop "$relay"
 
 	start
-	await prints 'mail: 1 expired' holdmail status
+	await prints ': 1 expired unfetched' holdmail status
 	holdmail read --relay $onion --socks 127.0.0.1:9050 2>warnings
 	grep '1 message expired' warnings
 	grep '1 deposit was refused' warnings

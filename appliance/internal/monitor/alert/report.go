@@ -99,7 +99,10 @@ func compose(name string, items []item, now time.Time) (p post, n int) {
 			break
 		}
 		p.text = longer
-		p.urgent = p.urgent || i.news == began && i.record.Kind.Row().Alert == problemkind.Loss
+		isLoss := i.record.Kind.Row().Alert == problemkind.Loss || i.record.Kind == problemkind.MailboxFull // it has refused mail
+		if i.news == began && isLoss {
+			p.urgent = true
+		}
 		n++
 	}
 	p.text += "\nChecked: " + now.Local().Format("2006-01-02 15:04 MST")

@@ -41,6 +41,7 @@ type Finding struct {
 	Lasting bool `json:"lasting,omitempty"`
 
 	dismissAdvice string // the part of Do that a dismissal ends
+	earlierKey    string // of the problem that has told the same events before
 	isOver        bool   // a dismissal leaves no hint, although alerts treat the problem as a condition
 
 	// Unsure means that alerts neither post the problem nor take it for ended.
@@ -128,6 +129,9 @@ func (f *Finding) EndedAt(t time.Time) {
 	f.Last, f.isOver = t, true
 }
 
+// Follows says that a problem of another kind has told the same events, so that its dismissal counts for this one too.
+func (f *Finding) Follows(kind problemkind.Kind) { f.earlierKey = kind.Key() }
+
 // Past marks a hint as one about past events, of which the last was at a time. name tells it from other hints, and never changes.
 func (f *Finding) Past(name string, last time.Time) {
 	f.Key, f.Last = problemkind.Hash(name), last
@@ -179,6 +183,8 @@ func (d Dismissed) Apply(all []Finding) (rest []Finding) {
 		// The times must be equal, because the clock may have been set back. A restart may drop fractions of a millisecond.
 		isUnchanged := f.Last.UnixMilli() == last.UnixMilli()
 		switch {
+		case f.earlierKey != "" && f.Last.UnixMilli() == d[f.earlierKey].UnixMilli():
+			continue
 		case !dismissed || !f.isDismissible():
 		case f.Optional:
 			f.Lasting = true

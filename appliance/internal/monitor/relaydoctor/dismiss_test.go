@@ -18,15 +18,14 @@ func TestADismissalLeavesOnlyWhatStillHolds(t *testing.T) {
 		s          status.Snapshot
 		remedy     string // in the hint that stays; "" if none does
 	}{
-		{"a full mailbox", "is full", status.Snapshot{Losses: &status.AllLosses{Full: once}}, makeRoom},
-		{"a full mailbox at an open relay", "is full", status.Snapshot{Access: open, Losses: &status.AllLosses{Mail: refused, FullUnlisted: once}}, makeRoom},
-		{"its refusals", "was full", status.Snapshot{Access: open, Losses: &status.AllLosses{Mail: refused, FullUnlisted: once}}, ""},
-		{"the same after a restart", "may still be full", status.Snapshot{Access: open, Losses: &status.AllLosses{Mail: refused, MaybeFull: once}}, makeRoom},
+		{"a full mailbox", "refused", status.Snapshot{Losses: &status.AllLosses{Mail: refused, NoRoom: once, Full: once}}, "have the owner fetch"},
+		{"a full mailbox at an open relay", "refused", status.Snapshot{Access: open, Losses: &status.AllLosses{Mail: refused, FullUnlisted: once}}, "have the owner fetch"},
+		{"the same after a restart", "may still be full", status.Snapshot{Access: open, Losses: &status.AllLosses{Mail: refused, MaybeFull: once}}, "have the owner fetch"},
 		{"a failed nightly backup", "backup has failed", status.Snapshot{BackupResults: []status.BackupResult{{Kind: status.NightlyBackup, Failed: now}}}, "start holdmail-backup"},
 		{"another failed backup", "backup has failed", status.Snapshot{BackupResults: []status.BackupResult{{Kind: "whole", Failed: now}}}, ""},
 		{"daily backups that were ended", "every day", status.Snapshot{BackupResults: []status.BackupResult{{Kind: "whole", DailySince: now.AddDate(0, 0, -9), Succeeded: now.AddDate(0, 0, -5)}}}, ""},
 		{"refused mail", "refused for lack of room", status.Snapshot{Losses: &status.AllLosses{NoRoom: once}}, ""},
-		{"refused mail at an open relay", "was full", status.Snapshot{Access: open, Losses: &status.AllLosses{Mail: refused}}, ""},
+		{"refused mail at an open relay", "refused for lack of room", status.Snapshot{Access: open, Losses: &status.AllLosses{Mail: refused}}, ""},
 		{"expired junk", "expired", status.Snapshot{Losses: &status.AllLosses{Mail: status.Losses{Expired: once}}}, ""},
 		{"failed writes", "has failed 1 times", status.Snapshot{Store: status.Store{WriteFailures: 1, LastFailure: &now}}, ""},
 	} {
@@ -51,6 +50,22 @@ func TestADismissalLeavesOnlyWhatStillHolds(t *testing.T) {
 				t.Errorf("after the dismissal: %+v, want the remedy %q", after, tt.remedy)
 			}
 		})
+	}
+}
+
+func TestDismissingAFullMailboxDismissesItsRefusals(t *testing.T) {
+	once := status.Loss{Count: 1, Last: time.Now()}
+	check := func(l status.AllLosses) []doctor.Finding {
+		var f findings
+		f.losses(status.Snapshot{Time: once.Last, Losses: &l})
+		return f.Findings
+	}
+	dismissed := doctor.Dismiss(check(status.AllLosses{Full: once, NoRoom: once}))
+	if got := dismissed.Apply(check(status.AllLosses{NoRoom: once})); len(got) != 0 {
+		t.Errorf("once there is room: got %+v, want nothing", got)
+	}
+	if got := dismissed.Apply(check(status.AllLosses{NoRoom: status.Loss{Count: 2, Last: once.Last.Add(time.Second)}})); len(got) != 1 {
+		t.Errorf("after another refusal: got %+v, want one problem", got)
 	}
 }
 

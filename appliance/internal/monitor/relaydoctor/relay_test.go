@@ -48,7 +48,7 @@ func TestRelayFindsEachProblem(t *testing.T) {
 			s.Store.Server, s.Store.Problem, s.Store.Failing = "redis://localhost", "the database cannot be used now", true
 		}},
 		{"mail takes 80% of its limit", "MAX_TOTAL_BYTES", func(s *status.Snapshot) { s.Store.Bytes = 800 }},
-		{"the number of messages is at 80%", "MAX_MESSAGES", func(s *status.Snapshot) { s.Store.Messages = 80 }},
+		{"the number of envelopes is at 80%", "MAX_MESSAGES", func(s *status.Snapshot) { s.Store.Messages = 80 }},
 		{"2 delivery policies are damaged", "holdmail policy show", func(s *status.Snapshot) { s.Store.Policies.Ignored = 2 }},
 		{"in memory only", "ARCHON_DIDCOMM_DB", func(s *status.Snapshot) { s.Store.File, s.Store.Disk = "", nil }},
 		{"does not know its own address", "holdmail tor --write", func(s *status.Snapshot) { s.Endpoint = "" }},

@@ -42,7 +42,7 @@ func (f *findings) space(s status.Store, how status.Installation) {
 	case doctor.IsNearlyFull(s.Bytes, s.MaxBytes):
 		f.Wrong(problemkind.BytesNearlyFull, raise, "mail takes %d%% of its limit; at 100%% the relay refuses new mail", percent(s.Bytes, s.MaxBytes))
 	case doctor.IsNearlyFull(s.Messages, s.MaxMessages):
-		f.Wrong(problemkind.CountNearlyFull, raiseCount, "the number of messages is at %d%% of its limit; at 100%% the relay refuses new mail", percent(s.Messages, s.MaxMessages))
+		f.Wrong(problemkind.CountNearlyFull, raiseCount, "the number of envelopes is at %d%% of its limit; at 100%% the relay refuses new mail", percent(s.Messages, s.MaxMessages))
 	}
 	if s.Damaged > 0 {
 		f.Wrong(problemkind.Damaged, "check the disk, and see docs/backup.md: holdmail salvage copies what can be read",

@@ -1,6 +1,8 @@
 package relaydoctor
 
 import (
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/holdmail/holdmail/appliance/internal/monitor/doctor"
@@ -15,10 +17,35 @@ const (
 
 	fetchAtHome = "run holdmail doctor on the home computer, to find out why it does not fetch them; if its key is lost, pair again, " +
 		"replace the old code in CONCH_RELAY_SETUP, and give the senders new URLs (docs/webhooks-home.md#a-lost-key)"
-	// A sender has a share of the mailbox and a share of all mail, and a refusal does not say which is full.
-	makeRoom = "have the owner fetch and remove the mail, or raise ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and HOLDMAIL_MAX_RECIPIENT_MESSAGES, " +
-		"together with ARCHON_DIDCOMM_MAX_TOTAL_BYTES, which needs disk space"
 )
+
+// makeRoom says how to mend a full mailbox. A refusal does not say which share of which limit is used up, so the command
+// doubles each limit of which the stored mail could fill a share: a fifth of one mailbox, or a tenth of all.
+func makeRoom(s status.Snapshot) string {
+	const fetch = "have the owner fetch and remove the mail, as holdmail read does"
+	store, settings := s.Store, ""
+	for _, l := range []struct {
+		name                string
+		used, limit, shares int64
+	}{
+		{"ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES", store.Bytes, store.MaxMailboxBytes, 5},
+		{"ARCHON_DIDCOMM_MAX_TOTAL_BYTES", store.Bytes, store.MaxBytes, 10},
+		{"HOLDMAIL_MAX_RECIPIENT_MESSAGES", store.Messages, store.MaxMailboxMessages, 5},
+		{"HOLDMAIL_MAX_MESSAGES", store.Messages, store.MaxMessages, 10},
+	} {
+		switch {
+		case l.limit == 0 || l.used*l.shares < l.limit:
+		case strings.HasSuffix(l.name, "BYTES") && l.limit%(1<<20) == 0:
+			settings += fmt.Sprintf(" %s=%dmb", l.name, 2*l.limit>>20)
+		default:
+			settings += fmt.Sprintf(" %s=%d", l.name, 2*l.limit)
+		}
+	}
+	if settings == "" {
+		return fetch
+	}
+	return fetch + ", or, if the disk has space, run " + s.Installation.Command("config set"+settings)
+}
 
 func thenDismiss(how status.Installation) string {
 	return "; then run " + how.Command("doctor --dismiss")
@@ -45,22 +72,25 @@ func (f *findings) losses(s status.Snapshot) {
 	at := func(loss status.Loss) string { return loss.Last.Local().Format(doctor.Minute) }
 	if e := l.ExpiringMail; e.Count > 0 {
 		f.Wrong(problemkind.MailExpiring, "have the owners fetch their mail, with their wallets or with holdmail read"+doctorNames(s.Installation),
-			"messages for owners on the list that are about to expire: %d, the first %s", e.Count, e.In())
+			"envelopes for owners on the list that are about to expire: %d, the first %s", e.Count, e.In())
 	}
 	if e := l.ExpiringWebhooks; e.Count > 0 {
 		f.Wrong(problemkind.WebhooksExpiring, fetchAtHome, "webhook deliveries that are about to expire: %d, the first %s", e.Count, e.In())
 	}
+	const isFull = "%s full, at least for one sender; envelopes that were refused: %d, the last at %s"
 	if full := l.Full; full.Count > 0 {
-		f.Wrong(problemkind.MailboxFull, makeRoom, "the mailbox of an owner on the list is full, at least for one sender; deposits that were refused: %d, the last at %s", full.Count, at(full)).
+		f.Wrong(problemkind.MailboxFull, makeRoom(s), isFull, "the mailbox of an owner on the list is", full.Count, at(full)).
 			LastAt(full.Last).UntilDismissed(doctorNames(s.Installation))
 	}
-	if lost := l.NoRoom; recent(lost, lostFor) {
-		f.Wrong(problemkind.MailRefused, "make room, and have the owners ask their senders to send again what is missing"+thenDismiss(s.Installation)+doctorNames(s.Installation),
-			"deposits for owners on the list that were refused for lack of room: %d, the last at %s", lost.Count, at(lost)).Counting(lost.Count).LastAt(lost.Last)
+	// Refusals are a problem of their own only once the mailbox has room.
+	if lost := l.NoRoom; recent(lost, lostFor) && lost.Last.After(l.Full.Last) {
+		f.Wrong(problemkind.MailRefused, "once there is room, have the owners ask their senders to send again what is missing"+thenDismiss(s.Installation)+doctorNames(s.Installation),
+			"envelopes for owners on the list that were refused for lack of room: %d, the last at %s", lost.Count, at(lost)).
+			Counting(lost.Count).LastAt(lost.Last).Follows(problemkind.MailboxFull)
 	}
 	if lost := l.Listed.Expired; recent(lost, lostFor) {
 		f.Wrong(problemkind.MailExpired, "have the owners fetch their mail more often, or raise HOLDMAIL_OWNER_TTL; holdmail read tells each what it has lost"+thenDismiss(s.Installation)+doctorNames(s.Installation),
-			"messages for owners on the list that expired before they were fetched: %d, the last at %s", lost.Count, at(lost)).Counting(lost.Count).LastAt(lost.Last)
+			"envelopes for owners on the list that expired before they were fetched: %d, the last at %s", lost.Count, at(lost)).Counting(lost.Count).LastAt(lost.Last)
 	}
 	if lost := l.Webhooks.Expired; recent(lost, lostFor) {
 		f.Wrong(problemkind.WebhooksExpired, "keep holdmail pull running, or raise HOLDMAIL_HOOK_TTL; holdmail doctor on the home computer names the hooks"+thenDismiss(s.Installation),
@@ -78,24 +108,19 @@ func (f *findings) losses(s status.Snapshot) {
 		if isOpen(s) {
 			advice = listThem
 		}
-		f.Hint(advice, "messages that expired before they were fetched, in all: %d, the last at %s", lost.Count, at(lost)).Past("all expired mail", lost.Last)
+		f.Hint(advice, "envelopes that expired before they were fetched, in all: %d, the last at %s", lost.Count, at(lost)).Past("all expired mail", lost.Last)
 	}
-	adviceIfOpen := "that mail is lost unless its senders send it again"
-	switch {
-	case !isOpen(s):
-	case l.FullUnlisted.Count > 0:
-		f.Hint(makeRoom+"; "+listThem, "a mailbox is full, at least for one sender; the last deposit was refused at %s", at(l.FullUnlisted)).Lasting = true
-	case l.MaybeFull.Count > 0:
-		f.Hint(makeRoom+"; "+listThem, "a mailbox may still be full, at least for one sender; the last deposit was refused at %s", at(l.MaybeFull)).Lasting = true
-	default:
-		adviceIfOpen = "if that goes on, " + makeRoom + "; " + listThem
-	}
-	if lost := l.Mail.Refused.Plus(l.OpenPayload.Refused); recent(lost, hintFor) && lost.Last.After(l.Full.Plus(l.NoRoom).Last) {
+	switch lost := l.Mail.Refused.Plus(l.OpenPayload.Refused); {
+	case isOpen(s) && l.FullUnlisted.Count > 0:
+		f.Hint(makeRoom(s)+"; "+listThem, isFull, "a mailbox is", l.FullUnlisted.Count, at(l.FullUnlisted)).Lasting = true
+	case isOpen(s) && l.MaybeFull.Count > 0:
+		f.Hint(makeRoom(s)+"; "+listThem, isFull, "a mailbox may still be", l.MaybeFull.Count, at(l.MaybeFull)).Lasting = true
+	case recent(lost, hintFor) && lost.Last.After(l.Full.Plus(l.NoRoom).Last):
 		advice := "holdmail read tells each owner about its own; docs/limits.md explains the room"
 		if isOpen(s) {
-			advice = adviceIfOpen
+			advice += "; " + listThem
 		}
-		f.Hint(advice, "deposits that were refused because a mailbox or the relay was full, in all: %d, the last at %s", lost.Count, at(lost)).Past("all refused mail", lost.Last)
+		f.Hint(advice, "envelopes that were refused for lack of room, in all: %d, the last at %s", lost.Count, at(lost)).Past("all refused mail", lost.Last)
 	}
 }
 
@@ -160,13 +185,13 @@ func (f *findings) copies(s status.Snapshot) {
 const notListed = "holdmail policy show tells the owner of the policy, who is not on the relay's list"
 
 func (f *findings) deadLetters(s status.Snapshot) {
-	const found = "messages that could not be sent on: %d; %s"
+	const found = "envelopes that could not be sent on: %d; %s"
 	for _, d := range s.DeadLetters {
 		if d.Unlisted && isOpen(s) {
 			f.Hint(notListed, found, d.Count, d.Reason)
 			continue
 		}
-		f.Wrong(problemkind.DeadLetters, "correct the address of the other relay in the delivery policy; the messages stay here until their owner fetches them"+doctorNames(s.Installation),
+		f.Wrong(problemkind.DeadLetters, "correct the address of the other relay in the delivery policy; they stay here until their owner fetches them"+doctorNames(s.Installation),
 			found, d.Count, d.Reason).About(d.Reason).Counting(d.Count)
 	}
 }

@@ -125,12 +125,12 @@ func (t *table) store(s status.Store, now time.Time) {
 		t.row("new store", "since %s; the one before was lost", s.Lost.Local().Format("2006-01-02 15:04"))
 	}
 	if s.Damaged > 0 {
-		t.row("DAMAGED", "%d messages or parts of the file were found unreadable since the start; holdmail check finds all, and holdmail salvage copies the rest", s.Damaged)
+		t.row("DAMAGED", "%d envelopes or parts of the file were found unreadable since the start; holdmail check finds all, and holdmail salvage copies the rest", s.Damaged)
 	}
 	if s.Problem == "" || s.Messages > 0 { // otherwise the mail may not have been counted
-		t.row("mailboxes", "%d", s.Mailboxes)
-		t.row("messages", "%d of %d", s.Messages, s.MaxMessages)
 		t.row("mail", "%s of %s", spelling.SizeText(s.Bytes), spelling.SizeText(s.MaxBytes))
+		t.row("envelopes", "%d of %d", s.Messages, s.MaxMessages)
+		t.row("mailboxes", "%d", s.Mailboxes)
 	}
 	if s.Partial {
 		t.row("", "these figures are partial: the relay is still counting the mail in Redis")
@@ -316,12 +316,12 @@ func (t *table) losses(all *status.AllLosses, now time.Time) {
 	if all == nil {
 		return
 	}
-	t.expiring("mail", all.ExpiringMail)
+	t.expiring("envelopes", all.ExpiringMail)
 	t.expiring("webhooks", all.ExpiringWebhooks)
 	parts := []struct {
 		name string
 		status.Losses
-	}{{"mail", all.Mail}, {"webhooks", all.Webhooks}, {"OpenPayload", all.OpenPayload}}
+	}{{"envelopes", all.Mail}, {"webhooks", all.Webhooks}, {"OpenPayload", all.OpenPayload}}
 	for _, p := range parts {
 		t.loss(p.name, "expired unfetched", p.Expired, now)
 		t.loss(p.name, "refused for lack of room", p.Refused, now)

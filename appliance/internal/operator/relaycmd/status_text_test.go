@@ -44,9 +44,9 @@ also at      http://abc.onion/didcomm (onion)
 for senders  https://relay.example/didcomm
 access       closed: it keeps mail for 3 owners
 PROBLEM      the disk is full
-mailboxes    3
-messages     12 of 500000
 mail         340 KiB of 256 MiB
+envelopes    12 of 500000
+mailboxes    3
 oldest       2d
 file         /var/lib/holdmail/holdmail.db: 34 MiB, of which 12 MiB are free
 disk         11 GiB free; mail leaves 32 MiB to other programs
@@ -137,7 +137,7 @@ func TestStatusTextHasALineForEachLoss(t *testing.T) {
 			ExpiringWebhooks: status.Expiring{Count: 2, SecondsLeft: 5 * 3600},
 			Problem:          "the store does not answer",
 		}, `expiring     webhooks: 2 not fetched, the first has 5h left
-losses       mail: 3 expired unfetched in all, the last 2d ago
+losses       envelopes: 3 expired unfetched in all, the last 2d ago
 losses       webhooks: 5 refused for lack of room in all, the last 1m ago
 losses       OpenPayload: 1 expired unfetched in all
 losses       the counts are incomplete: the store does not answer

@@ -36,9 +36,9 @@ func (l *lossLog) tell(all status.AllLosses, err error) {
 		text  string
 		status.Loss
 	}{
-		{slog.LevelInfo, "messages have expired before they were fetched", all.Mail.Expired.Plus(all.OpenPayload.Expired)},
+		{slog.LevelInfo, "envelopes have expired before they were fetched", all.Mail.Expired.Plus(all.OpenPayload.Expired)},
 		{slog.LevelInfo, "deposits were refused for lack of room", all.Mail.Refused.Plus(all.OpenPayload.Refused)},
-		{slog.LevelWarn, "messages for owners on the list have expired before they were fetched", all.Listed.Expired},
+		{slog.LevelWarn, "envelopes for owners on the list have expired before they were fetched", all.Listed.Expired},
 		{slog.LevelWarn, "deposits for owners on the list were refused for lack of room", all.Listed.Refused},
 		{slog.LevelWarn, "webhook deliveries have expired before they were fetched", all.Webhooks.Expired},
 		{slog.LevelWarn, "webhook deliveries were refused for lack of room", all.Webhooks.Refused},

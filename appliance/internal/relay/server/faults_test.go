@@ -34,6 +34,7 @@ type fault struct {
 	problem, do string // parts of what doctor says
 	event       bool   // it is never resolved
 	refuses     bool   // it also causes the event of refused mail, which stays
+	isMailbox   bool   // like refuses, but that event is a problem only after the remedy
 	ofOwner     bool   // doctor names the listed owner
 	storesNone  bool   // the relay can store no mail meanwhile, so there is no heartbeat
 	// story starts a healthy relay. It returns how to break it, and how to do what doctor advises.
@@ -68,10 +69,16 @@ func TestEachFaultIsInAllFourViewsUntilItsRemedy(t *testing.T) {
 
 			remedy()
 			found = r.doctor()
-			if len(found) != want-1 || f.refuses && found[0].Kind != "mail-refused" {
+			hasRefused := len(found) == 1 && found[0].Kind == "mail-refused"
+			if len(found) > 0 && !hasRefused {
 				t.Fatalf("after the remedy doctor finds %+v, want no problem but refused mail", found)
 			}
-			if !f.event {
+			switch {
+			case hasRefused != (f.refuses || f.isMailbox):
+				t.Fatalf("after the remedy doctor finds %+v, want refused mail = %t", found, !hasRefused)
+			case f.isMailbox:
+				r.wantPost(2, "Resolved: ", f.problem, "Problem: "+found[0].Text)
+			case !f.event:
 				r.wantPost(1, "Resolved: ", f.problem)
 			}
 			r.wantQuiet("after the end", aWhile, true)
@@ -200,7 +207,7 @@ func (r *watchedRelay) fillShare(mailbox, total int64) (breakIt, remedy func()) 
 		}
 	}
 	return breakIt, func() {
-		c.Caps.RecipientBytes, c.Caps.TotalBytes = 2*mailbox, 2*total
+		c.Caps.RecipientBytes, c.Caps.TotalBytes = 2<<20, 4<<20 // as the remedy says
 		r.start()
 		if !accepts() {
 			r.t.Error("the envelope is refused after the remedy, want it accepted")
@@ -231,25 +238,25 @@ func mailFaults() []fault {
 			return func() { r.clock.Advance(8 * day) }, r.dismiss
 		},
 	}, {
-		name: "a mailbox is full", problem: "the mailbox of an owner on the list is full", do: "have the owner fetch and remove the mail", ofOwner: true, refuses: true,
+		name: "a mailbox is full", problem: "the mailbox of an owner on the list is full", do: "have the owner fetch and remove the mail", ofOwner: true, isMailbox: true,
 		story: func(r *watchedRelay) (breakIt, remedy func()) {
 			r.config.Caps.RecipientMessages = 20
 			r.start()
 			return func() { r.fill(r.owner.DID(), 100) }, r.read
 		},
 	}, {
-		name: "a mailbox is full until its limit is raised", problem: "the mailbox of an owner on the list is full", do: "or raise", ofOwner: true, refuses: true,
+		name: "a mailbox is full until its limit is raised", problem: "the mailbox of an owner on the list is full", do: "config set HOLDMAIL_MAX_RECIPIENT_MESSAGES=40;", ofOwner: true, isMailbox: true,
 		story: func(r *watchedRelay) (breakIt, remedy func()) {
 			r.config.Caps.RecipientMessages = 20
 			r.start()
-			return func() { r.fill(r.owner.DID(), 100) }, func() { r.config.Caps.RecipientMessages = 30; r.start() }
+			return func() { r.fill(r.owner.DID(), 100) }, func() { r.config.Caps.RecipientMessages = 40; r.start() }
 		},
 	}, {
-		name: "one network has filled its share of all mail", problem: "the mailbox of an owner on the list is full", ofOwner: true, refuses: true,
-		do:    "ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES and HOLDMAIL_MAX_RECIPIENT_MESSAGES, together with ARCHON_DIDCOMM_MAX_TOTAL_BYTES",
+		name: "one network has filled its share of all mail", problem: "the mailbox of an owner on the list is full", ofOwner: true, isMailbox: true,
+		do:    "config set ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=2mb ARCHON_DIDCOMM_MAX_TOTAL_BYTES=4mb;",
 		story: func(r *watchedRelay) (breakIt, remedy func()) { return r.fillShare(1<<20, 2<<20) },
 	}, {
-		name: "that share is a small part of a mailbox", problem: "the mailbox of an owner on the list is full", do: "ARCHON_DIDCOMM_MAX_TOTAL_BYTES", ofOwner: true, refuses: true,
+		name: "that share is a small part of a mailbox", problem: "the mailbox of an owner on the list is full", do: "config set ARCHON_DIDCOMM_MAX_TOTAL_BYTES=4mb;", ofOwner: true, isMailbox: true,
 		story: func(r *watchedRelay) (breakIt, remedy func()) { return r.fillShare(2<<20, 2<<20) },
 	}, {
 		name: "the store has no bytes left", problem: "new mail is refused", do: "raise ARCHON_DIDCOMM_MAX_TOTAL_BYTES", storesNone: true, refuses: true,

@@ -294,5 +294,5 @@ func TestARefusalAtAFullMailboxIsPostedAlthoughTheOwnerHasMadeRoom(t *testing.T)
 	r.fill(r.owner.DID(), 10<<10)
 	r.start()
 	r.read()
-	r.wantPost(1, "Problem: deposits for owners on the list that were refused for lack of room: 1,")
+	r.wantPost(1, "Problem: envelopes for owners on the list that were refused for lack of room: 1,")
 }

@@ -48,7 +48,7 @@ func manage(t testing.TB) (next func() string) {
 func TestTheServiceManagerLearnsWhatTheRelayHolds(t *testing.T) {
 	next := manage(t)
 	_, stop := start(t, memoryConfig(t))
-	for _, want := range []string{"FDSTORE=1", "READY=1", "STATUS=0 of 500000 messages, 0 bytes of 256 MiB", "WATCHDOG=1", "STATUS=", "WATCHDOG=1"} {
+	for _, want := range []string{"FDSTORE=1", "READY=1", "STATUS=0 bytes of 256 MiB, 0 of 500000 envelopes", "WATCHDOG=1", "STATUS=", "WATCHDOG=1"} {
 		if got := next(); !strings.HasPrefix(got, want) {
 			t.Errorf("the manager received %q, want %q", got, want)
 		}

@@ -284,6 +284,8 @@ func (a *Appliance) storeStatus(ctx context.Context) status.Store {
 
 		WriteFailures: found.WriteFailures,
 		LastFailure:   moment(found.LastFailure),
+
+		MaxMailboxBytes: c.Caps.RecipientBytes, MaxMailboxMessages: c.Caps.RecipientMessages,
 	}
 	s.Policies.Ignored = a.dispatch.IgnoredPolicies()
 	if server := a.stores.Server; server != nil {

@@ -84,11 +84,17 @@ func TestAFullMailboxStaysAHintOnTheStatusPageUntilItIsRead(t *testing.T) {
 				_, err := r.deposit(envelope(500, fmt.Sprint(calls), ann))
 				return err != nil, "the mailbox takes more"
 			})
+			b.showStatus(t, r)
+			b.sees(t, "#bytes, #mailboxes", "iB|", " envelopes in 1 mailbox")
+			b.sees(t, "#verdict.wrong, #hints", "envelopes that were refused: 1, the last at ", "holdmail config set HOLDMAIL_MAX_RECIPIENT_MESSAGES=8;")
+			if got := b.text(t, "#verdict, #hints"); strings.Count(got, "were refused") != 1 {
+				t.Errorf("the %s relay says %s, want one item about the mailbox", access, got)
+			}
 			outcomeOf(t, r.command("doctor", "relay", "--dismiss")) // its exit code depends on this machine
 			b.showStatus(t, r)
-			b.sees(t, "#summary", "No new problem, but see the hints")
+			b.sees(t, "#verdict.wrong", "Not all is well: see the hints")
 			b.sees(t, "#hints", "is full, at least for one sender", "have the owner fetch and remove the mail")
-			if got := b.text(t, "#verdict, #hints"); strings.Contains(got, "lack of room") || strings.Contains(got, "was full") {
+			if got := b.text(t, "#verdict, #hints"); strings.Contains(got, "lack of room") {
 				t.Errorf("the %s relay still shows past refusals: %s", access, got)
 			}
 			checkLookIn(t, browser, b, "status-full-"+access)
@@ -101,7 +107,7 @@ func TestAFullMailboxStaysAHintOnTheStatusPageUntilItIsRead(t *testing.T) {
 				t.Fatal(err)
 			}
 			b.showStatus(t, r)
-			if got := b.text(t, "#verdict, #hints"); strings.Contains(got, " full") {
+			if got := b.text(t, "#verdict, #hints"); strings.Contains(got, " full") || strings.Contains(got, "on the list that were refused") {
 				t.Errorf("after the owner has read, the %s relay says %s", access, got)
 			}
 		}
@@ -143,11 +149,20 @@ func TestTheHookPageSearchesPagesAndTellsHowAScriptEnded(t *testing.T) {
 		b.do(t, "click", "#search")
 		b.do(t, "type", "GUEST-7.")
 		eventually(t, time.Minute, func() (bool, string) { return b.text(t, "#rows td:last-child") == "7", b.text(t, "#rows") })
+		b.sees(t, ".found", `body: {"visitor":"guest-7."}`)
+		checkLookIn(t, browser, b, "hooks-found")
 		b.do(t, "type", " nobody")
 		b.sees(t, "#why", "No event matches")
 
 		b.do(t, "evaluate", "choose({ event: 1 })")
+		b.sees(t, "#facts", "Event 1 ")
+		b.do(t, "evaluate", "byID('search').focus()")
+		b.do(t, "press", "Escape")
+		b.sees(t, "#row-103", "200 accepted")
 		b.sees(t, "#results", "400 refused exit code 65", "Answer (its end was cut off)", "(its start was cut off)\n…", "Standard error\nwhole")
+		b.do(t, "evaluate", "byID('replay').click()")
+		b.sees(t, "#replayed", "Replayed on ")
+		b.sees(t, "#earlier", "Before the replay", "400 refused exit code 65")
 		checkLookIn(t, browser, b, "hooks-event")
 		for _, wrong := range []string{"999", "abc", "0"} {
 			b.do(t, "evaluate", "choose({ event: '' })")

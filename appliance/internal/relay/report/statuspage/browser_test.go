@@ -92,7 +92,7 @@ func TestTheBrowserShowsTheFigures(t *testing.T) {
 	figures := []string{
 		">everybody can reach this address<", "<dt>Alerts</dt><dd>on<", "<dt>Heartbeat</dt><dd>off<",
 		">closed, 6 owners<", "<dt>local network</dt><dd>https://192.168.1.20:4236/didcomm<",
-		">All is well<", ">214<", "in 6 mailboxes, the oldest for 5 days", "91 MiB of 256 MiB", "https:/<wbr>/<wbr>mail.<wbr>ann.<wbr>example/<wbr>didcomm",
+		">All is well<", `class="big" id="bytes">91 MiB<`, ">214 envelopes in 6 mailboxes, the oldest for 5 days<", "The limit is 256 MiB", "https:/<wbr>/<wbr>mail.<wbr>ann.<wbr>example/<wbr>didcomm",
 		"v1.4.0, running for 12 days", "21 GiB free", ">14 hours ago<", "3 deliveries waiting", "valid for 61 days", "Rate limit exceeded", "<b>139</b>deposits",
 	}
 	wrong := sample()
@@ -146,7 +146,7 @@ func TestTheBrowserGivesLongFactsAWholeRow(t *testing.T) {
 	got := chromium(t, link)
 	for _, want := range []string{
 		`<div class="long"><dt>Redis</dt><dd>` + s.Store.Server, `<div class="long"><dt>Durability</dt><dd>` + s.Store.Durability,
-		"<div><dt>Clock</dt>", ">in 6 mailboxes; the relay is still counting<",
+		"<div><dt>Clock</dt>", ">0 envelopes in 6 mailboxes; the relay is still counting<",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("the page does not contain %q", want)
@@ -165,7 +165,7 @@ func TestTheBrowserShowsLosses(t *testing.T) {
 	_, link := start(t, s)
 	got := chromium(t, link)
 	for _, want := range []string{
-		`<section id="lost">`, "<dt>Mail</dt><dd>3 expired unfetched, the last 2 hours ago<",
+		`<section id="lost">`, "<dt>Envelopes</dt><dd>3 expired unfetched, the last 2 hours ago<",
 		"<dt>OpenPayload</dt><dd>1,200 refused for lack of room, the last 1 minute ago<", "<dt>Webhooks</dt><dd>2 about to expire, the first in 5 hours<",
 	} {
 		if !strings.Contains(got, want) {
@@ -212,7 +212,7 @@ func TestNotAllIsWellWhileADismissedProblemLasts(t *testing.T) {
 	s.Dismissed = doctor.Dismiss(relaydoctor.Check(s))
 	_, link := start(t, s)
 	got := chromium(t, link)
-	for _, want := range []string{">No new problem, but see the hints<", "<strong>the mailbox of an owner on the list is full", ">Refused in the last hour<"} {
+	for _, want := range []string{">Not all is well: see the hints<", "<strong>the mailbox of an owner on the list is full", ">Refused in the last hour<"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("the page does not contain %q", want)
 		}
@@ -231,7 +231,7 @@ func TestTheBrowserShowsNothingWithoutALink(t *testing.T) {
 	t.Parallel()
 	_, link := start(t, sample())
 	login(t, link) // spends it
-	if got := chromium(t, link); !strings.Contains(got, `<section id="login">`) || strings.Contains(got, ">214<") {
+	if got := chromium(t, link); !strings.Contains(got, `<section id="login">`) || strings.Contains(got, ">214 envelopes") {
 		t.Error("the page must ask for a new link, and show no figures")
 	}
 }
