@@ -194,7 +194,7 @@ func TestTheCardOfProblemsFollowsTheRestOfThePage(t *testing.T) {
 	}
 	b.sees("#findings", "pull has not run")
 	c.startPull()
-	b.sees("#pull h2", "^pull is running$")
+	b.sees("#pull", "No event waits") // pull has written its status
 	wantGone("pull has not run")
 
 	b.sees("#findings", "set aside: 1")

@@ -102,7 +102,7 @@ func (f *findings) losses(s status.Snapshot) {
 	}
 
 	// The totals include junk, so they are hints, and only if the last loss is not one of those above.
-	const listThem = "junk does that too; doctor warns only for owners on the list: see holdmail setup --close and holdmail mailbox allow"
+	const listThem = "junk can be the cause; doctor warns only for owners on the list: see holdmail setup --close and holdmail mailbox allow"
 	if lost := l.Mail.Expired.Plus(l.OpenPayload.Expired); recent(lost, hintFor) && lost.Last.After(l.Listed.Expired.Last) {
 		advice := "mail with a shortened life, copies and archives raise no warning"
 		if isOpen(s) {

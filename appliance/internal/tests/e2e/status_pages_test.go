@@ -114,6 +114,29 @@ func TestAFullMailboxStaysAHintOnTheStatusPageUntilItIsRead(t *testing.T) {
 	})
 }
 
+func TestThePrintedCommandMakesRoomInAFullMailbox(t *testing.T) {
+	t.Parallel()
+	settings := newTextFile(t, "relay.env", "ARCHON_DIDCOMM_MAX_RECIPIENT_BYTES=1mb\nARCHON_DIDCOMM_MAX_TOTAL_BYTES=1536kb\n")
+	r, ann, calls := startRelay(t, "HOLDMAIL_ENV_FILE="+settings, "RUNTIME_DIRECTORY="+t.TempDir()), newWallet(t), 0
+	deposit := func() error {
+		calls++
+		_, err := r.deposit(envelope(200_000, fmt.Sprint(calls), ann))
+		return err
+	}
+	eventually(t, time.Minute, func() (bool, string) { return deposit() != nil, "the mailbox takes more" })
+	said, _ := r.command("doctor", "relay").Output() // its exit code depends on this machine
+	remedy := regexp.MustCompile(`holdmail (config set [^;]+);`).FindSubmatch(said)
+	if remedy == nil {
+		t.Fatalf("doctor names no command: %s", said)
+	}
+	mustRun(t, r.command(strings.Fields(string(remedy[1]))...))
+	r.stop(t)
+	r.start(t)
+	if err := deposit(); err != nil {
+		t.Errorf("after %s: %v", remedy[1], err)
+	}
+}
+
 func TestTheHookPageSearchesPagesAndTellsHowAScriptEnded(t *testing.T) {
 	t.Parallel()
 	inEachBrowser(t, func(t *testing.T, browser string) {
