@@ -272,3 +272,22 @@ func checkInboxVideo(t *testing.T, b *tab, look func(*testing.T, string)) {
 	b.finds(t, "document.querySelectorAll('video')[3]?.ended", "true")
 	look(t, "videos")
 }
+
+func TestTheInboxBlocksASender(t *testing.T) {
+	t.Parallel()
+	_, ann, ben := annAndBen(t)
+	b := openTab(t, nil, "chromium")
+	ben.must(t, "send", "Ann", "junk")
+	b.openInbox(t, ann)
+	b.chooseRow(t, "junk")
+	b.do(t, "click", "#block")
+	b.sees(t, "#blocked", "The sender is blocked.")
+	checkLook(t, b, "inbox-blocked")
+
+	ben.must(t, "send", "Ann", "unwanted")
+	ben.must(t, "send", "Ann", "nameless", "--anonymous")
+	b.do(t, "click", "#fetch")
+	b.chooseRow(t, "nameless")
+	b.sees(t, "#advice", "have your short link renamed")
+	b.finds(t, `document.getElementById('rows').innerText.includes('unwanted') || !document.getElementById('block').hidden`, "false")
+}

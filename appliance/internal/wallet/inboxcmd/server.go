@@ -114,6 +114,7 @@ func (s *server) routes() map[string]http.HandlerFunc {
 		"POST /try":          call(s, s.onQueued(s.backlogs.TryNow)),
 		"POST /withdraw":     call(s, s.onQueued(s.cancelQueued)),
 		"POST /accept":       call(s, s.onQueued(s.backlogs.Dismiss)),
+		"POST /block":        call(s, s.block),
 		"POST /name":         call(s, s.name),
 		"POST /dismiss":      call(s, s.dismiss),
 	}

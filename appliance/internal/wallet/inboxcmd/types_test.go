@@ -21,7 +21,7 @@ func TestTheScriptHasTheTypesOfTheCalls(t *testing.T) {
 		"mark": signature(s.mark), "unread": signature(s.unread), "count": signature(s.index.count), "delete": signature(s.delete),
 		"try": signature(s.onQueued(nil)), "withdraw": signature(s.onQueued(nil)), "accept": signature(s.onQueued(nil)),
 		"prepare": signature(s.prepare), "end": signature(s.end), "stop": signature(s.stop),
-		"name": signature(s.name), "dismiss": signature(s.dismiss),
+		"name": signature(s.name), "block": signature(s.block), "dismiss": signature(s.dismiss),
 	}
 	inScript := callsInScript(t)
 	typed := len(s.routes()) - 1 // submit takes no JSON

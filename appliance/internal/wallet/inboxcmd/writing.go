@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
+	"github.com/holdmail/holdmail/appliance/internal/wallet"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/opening"
 )
 
@@ -58,4 +59,17 @@ func (s *server) name(n naming) (none, error) {
 		err = fmt.Errorf("the name %s is already taken by a contact with a different address: choose another name", c.Name)
 	}
 	return none{}, err
+}
+
+// block blocks the proved sender of a message.
+func (s *server) block(id string) (none, error) {
+	_, l, err := s.open(id)
+	file, errFile := s.flags.ContactsFile()
+	if err := cmp.Or(err, l.Cause, errFile); err != nil {
+		return none{}, err
+	}
+	if !l.Proved {
+		return none{}, fmt.Errorf("the sender %w; %s", wallet.ErrNotProved, wallet.UnprovedJunkAdvice)
+	}
+	return none{}, contacts.Block(file, l.From)
 }

@@ -1,7 +1,7 @@
 // Opens a message in the pane beside the list, and marks it as read.
 /* global element, part, setText, showItems, button, code, textOf, fullDate, senderOf, ask, reasonOf, refresh, showFailure, state, showFiles,
   ConversationView, writeTo, hideWriting, view, readingUI, changeView, OFFLINE */
-/* exported namingUI, openMessage, showOwnHead, nameSender, markAs */
+/* exported namingUI, openMessage, showOwnHead, nameSender, blockSender, markAs */
 'use strict';
 
 const namingUI = { form: part('naming', HTMLFormElement), name: part('name', HTMLInputElement), outcome: part('named', HTMLElement) };
@@ -122,6 +122,7 @@ function showHead(message) {
   setText(readingUI.caution, cautionOf(message));
   readingUI.advice.replaceChildren(...adviceOf(message));
   namingUI.form.hidden = row.sender !== 'stranger';
+  readingUI.block.hidden = !['contact', 'stranger', 'earlier', 'former'].includes(row.sender);
   if (row.sender !== 'contact' && row.sender !== 'stranger') hideWriting();
   else if (state.offline) readingUI.advice.append(' ', OFFLINE);
   else writeTo(from, row.name, row.id);
@@ -139,7 +140,8 @@ function cautionOf({ row, claim, error }) {
 function adviceOf({ row, from }) {
   switch (row.sender) {
     case 'unproved':
-      return ['You cannot answer here, because the sender is not proved. A message from the form has no address to reply to, and anybody can type any name.'];
+      return ['You cannot answer here, because the sender is not proved. A message from the form has no address to reply to, and anybody can type any name. '
+        + 'To end such junk, have your short link renamed.'];
     case 'earlier':
     case 'former':
       return ['No reply goes to a former address. Use "Write" to reach the present one.'];
@@ -148,6 +150,14 @@ function adviceOf({ row, from }) {
     default:
       return [];
   }
+}
+
+async function blockSender() {
+  const opened = view;
+  if (!opened || !confirm('Drop all new mail from this sender unseen? "holdmail contact remove" ends that.')) return;
+  const outcome = await ask('block', opened.id).then(() => 'The sender is blocked.', reasonOf);
+  refresh();
+  if (view === opened) setText(readingUI.blocked, outcome);
 }
 
 /** @param {SubmitEvent} event */

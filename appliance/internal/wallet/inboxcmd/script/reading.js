@@ -1,6 +1,6 @@
 // Runs the pane beside the list, which has the open message or a new one.
 /* global element, part, showItems, code, ask, refresh, showPanes, state, listQuery, focusRow, clearFiles,
-  showFiles, ConversationView, writeTo, hideWriting, moveDraft, namingUI, nameSender, showHead, showOwnHead, markAs, deleteChoice */
+  showFiles, ConversationView, writeTo, hideWriting, moveDraft, namingUI, nameSender, blockSender, showHead, showOwnHead, markAs, deleteChoice */
 /* exported view, startReading, updateView */
 'use strict';
 
@@ -19,6 +19,8 @@ const readingUI = {
   title: part('title', HTMLElement),
   details: part('details', HTMLElement),
   delete: part('delete', HTMLButtonElement),
+  block: part('block', HTMLButtonElement),
+  blocked: part('blocked', HTMLElement),
   unread: part('unread', HTMLButtonElement),
   caution: part('caution', HTMLElement),
   text: part('text', HTMLElement),
@@ -52,6 +54,7 @@ function startReading() {
     if (view) markAs('unread', [view.id]);
     backToList();
   });
+  readingUI.block.addEventListener('click', blockSender);
   namingUI.form.addEventListener('submit', nameSender);
   addEventListener('popstate', () => {
     if (location.hash) return; // a new link leaves the pane open
@@ -77,9 +80,10 @@ function changeView(next) {
   view?.closer.abort();
   view = next;
   updateHistory();
-  for (const used of [readingUI.details, readingUI.caution, readingUI.text, readingUI.advice, namingUI.outcome]) used.replaceChildren();
+  for (const used of [readingUI.details, readingUI.caution, readingUI.blocked, readingUI.text, readingUI.advice, namingUI.outcome]) used.replaceChildren();
   namingUI.form.reset();
   namingUI.form.hidden = true;
+  readingUI.block.hidden = true;
   readingUI.delete.hidden = !next?.id;
   readingUI.unread.hidden = !next?.id || Boolean(next.isOwn);
   readingUI.recipient.hidden = next?.id !== '';

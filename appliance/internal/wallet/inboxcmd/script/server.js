@@ -47,6 +47,7 @@
  * @property {[string, {}]} withdraw
  * @property {[string, {}]} accept
  * @property {[{id: string, name: string}, {}]} name
+ * @property {[string, {}]} block
  * @property {[number, {}]} dismiss
  */
 
