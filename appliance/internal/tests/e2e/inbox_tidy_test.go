@@ -283,6 +283,7 @@ func TestTheInboxBlocksASender(t *testing.T) {
 	b.do(t, "click", "#block")
 	b.sees(t, "#blocked", "The sender is blocked.")
 	checkLook(t, b, "inbox-blocked")
+	b.do(t, "evaluate", "backToList()")
 
 	ben.must(t, "send", "Ann", "unwanted")
 	ben.must(t, "send", "Ann", "nameless", "--anonymous")

@@ -141,7 +141,7 @@ function adviceOf({ row, from }) {
   switch (row.sender) {
     case 'unproved':
       return ['You cannot answer here, because the sender is not proved. A message from the form has no address to reply to, and anybody can type any name. '
-        + 'To end such junk, have your short link renamed.'];
+        + 'If junk comes this way, have your short link renamed.'];
     case 'earlier':
     case 'former':
       return ['No reply goes to a former address. Use "Write" to reach the present one.'];

@@ -1,5 +1,5 @@
 // Posts an envelope to the relay, and says what the response means for the sender.
-/* global ENVELOPE_TYPE, startClock */
+/* global depositURL, ENVELOPE_TYPE, startClock */
 /* exported deposit, findOutage, pageAnswers, currentOffer, isRequestOpen */
 'use strict';
 

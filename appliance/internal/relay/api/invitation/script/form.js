@@ -1,6 +1,7 @@
 // Runs the form. The draft exists only in the memory of this page.
 /* global seal, fromBase64, toBase64, Transfer, renewLimits, messageLimit, sizeOf, whileAwake, shrink, findShrinkable, planShrinking, Waiting, guardDoubleTaps */
 /* global keepReadable, closeAllBut, readableFile, UnreadableFile, takeDropsAndPastes, checkPosition, positionsChecked, fileToSend, positionNoteOf, mayGoUnclean */
+/* exported depositURL */
 'use strict';
 
 /**
