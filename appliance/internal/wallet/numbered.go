@@ -100,5 +100,5 @@ func (f CorrespondentFlags) ProvedMessage(number Number) (opening.Message, error
 // ErrNotProved is a part of the error of ProvedMessage for a message without a proved sender.
 var ErrNotProved = errors.New("is not proved")
 
-// UnprovedJunkAdvice is the remedy for junk that has no sender to block.
+// UnprovedJunkAdvice is the remedy for junk without a proved sender.
 const UnprovedJunkAdvice = "if it has come through your short link, ask the relay's operator to give that link another name"

@@ -15,7 +15,7 @@ const blockedHeading = "# Each line has a DID whose mail is dropped, and perhaps
 
 func blockedFile(contactsFile string) string { return contactsFile + ".blocked" }
 
-// ReadBlocked returns the blocked senders of the contacts file at path. Some have no name.
+// ReadBlocked returns the blocked senders of the contacts file at path. A name may be empty.
 func ReadBlocked(path string) (blocked List, err error) {
 	err = readEntries(blockedFile(path), func(entry string) error {
 		c, err := parseBlocked(entry)

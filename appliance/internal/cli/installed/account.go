@@ -25,7 +25,7 @@ func IDs(account *user.User) (syscall.Credential, error) {
 	return syscall.Credential{Uid: ids[0], Gid: ids[1], Groups: ids[2:]}, nil
 }
 
-// AsUser calls f while the whole process has only a user's rights. So a link of the user leads to no file of root.
+// AsUser calls f while the whole process has only a user's rights, so that the user's links cannot reach root's files.
 func AsUser(ids syscall.Credential, f func() error) (err error) {
 	if int(ids.Uid) == os.Geteuid() {
 		return f()

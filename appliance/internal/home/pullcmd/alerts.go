@@ -22,7 +22,7 @@ import (
 
 const alertsName = "pull-alerts.json"
 
-// alertFlags say whom pull tells of its state.
+// alertFlags say where pull reports its state.
 type alertFlags struct {
 	AlertURL     string `placeholder:"URL" env:"HOLDMAIL_ALERT_URL" help:"URL that gets a POST for each problem that holdmail doctor home finds, such as an ntfy topic. Keep this URL secret."`
 	HeartbeatURL string `placeholder:"URL" env:"HOLDMAIL_PULL_HEARTBEAT_URL" help:"URL that gets a GET every five minutes while pull can fetch, such as a check of Healthchecks. Do not use the relay's."`
@@ -97,7 +97,7 @@ func (c Pull) alertCheck(computer home.Computer, target string, report *statusRe
 	}
 }
 
-// isFetching reports whether the relay has answered lately, and nothing keeps its deliveries away. A poll takes half a minute.
+// isFetching reports whether the relay has answered lately, and pull takes its deliveries. A poll takes half a minute.
 func (r *statusReport) isFetching(context.Context) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

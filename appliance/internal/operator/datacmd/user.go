@@ -21,7 +21,7 @@ const privateUnit = "# By an upgrade of holdmail that could not move /var/lib/pr
 
 // UseSystemUser creates the user of the service, and moves the folders of its dynamic user to the places of their links.
 //
-// systemd would move them too, but if that fails, it starts the relay in an empty folder. So privateUnit is in force
+// systemd would move them too, but if that fails, it starts the relay in an empty folder. privateUnit is therefore in force
 // until all is done. With it, systemd moves back whatever a failure or a power cut has left half done.
 func UseSystemUser(ctx context.Context) error {
 	service := installed.SystemUnit("holdmail")
@@ -69,7 +69,7 @@ func moveStateFolders(ctx context.Context) error {
 		if !paths.Exists(folder) {
 			continue
 		}
-		// Debian 13 leaves a folder to the user nobody, whom only /var/lib/private has kept out.
+		// On Debian 13 the folder belongs to the id 65534, and systemd would leave it so.
 		if err := cli.Run(ctx, "chown", "--recursive", "holdmail:", folder); err != nil {
 			return err
 		}

@@ -65,7 +65,7 @@ type copies struct {
 	err     error
 }
 
-// findStrangers adds the proved senders who are no contacts to x.strangers. The saved words have only their digests, so it
+// findStrangers adds the proved strangers to x.strangers. The saved words have only their digests, so it
 // opens one message of each. It reports false if some are left for another step.
 func (x *index) findStrangers() bool {
 	isKnown := func(digest string) bool { return digest == "" || x.names[digest] != "" || x.strangers[digest] != "" }

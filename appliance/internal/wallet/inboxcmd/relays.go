@@ -23,7 +23,7 @@ const (
 	// A fetch waits for mail, so only another call shows that a relay hangs. These two add up to less than half a minute.
 	probeInterval = 10 * time.Second
 	probeTimeout  = 18 * time.Second
-	// linkInterval is the time between two requests for the short link, whose name may change.
+	// linkInterval is the time between two requests for the short link, which may be renamed.
 	linkInterval = time.Minute
 )
 

@@ -23,7 +23,7 @@ func (v *visit) lookupAmong(list contacts.List) func(did.ID) (did.Party, error) 
 	}
 }
 
-// senderIn returns the proved sender of a message, or else the one without whose key it cannot open, or "".
+// senderIn returns the proved sender of a message, or the sender with the key that is missing to open it, or "".
 func senderIn(msg opening.Message) did.ID {
 	if unknown, ok := errors.AsType[*didcrypt.SenderError](msg.Cause); ok {
 		return unknown.Sender

@@ -35,7 +35,7 @@ func IsNotKept(err error) bool {
 	return ok && IsUnlisted(err) && strings.Contains(refused.Message, verdict.NotKept)
 }
 
-// UnlistedAdvice is for a sender whose recipient is not on the list of owners. It names no command, because the operator
+// UnlistedAdvice follows a refusal because the recipient is not on the list of owners. It names no command, because the operator
 // may have denied a stolen key.
 const UnlistedAdvice = "ask the recipient whether this address has ended; a new owner must first be put on the relay's list"
 
@@ -52,7 +52,7 @@ func (n Network) InstallationAt(ctx context.Context, address string) status.Inst
 	return installed.HowAt(address)
 }
 
-// RecipientOf returns the first recipient of an envelope, or the word DID if it names none.
+// RecipientOf returns the first recipient of an envelope, or the word DID as a placeholder.
 func RecipientOf(envelope []byte) string {
 	type recipient struct {
 		Header struct{ Kid string }

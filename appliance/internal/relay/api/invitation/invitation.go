@@ -80,7 +80,7 @@ func (f Form) Serve(w http.ResponseWriter, r *http.Request) error {
 	return serveForm(w, r, o)
 }
 
-// offerOf returns the offer for an address, or why there is none.
+// offerOf returns the offer for an address, or the reason to refuse it.
 func (f Form) offerOf(ctx context.Context, party did.Party) (offer, reason) {
 	i := slices.IndexFunc(party.Agreement, func(k did.AgreementKey) bool { return k.Curve == did.X25519 && k.Key != nil })
 	if i < 0 {

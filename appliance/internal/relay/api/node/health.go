@@ -26,7 +26,7 @@ const (
 	maxLimited = 10 * time.Minute
 )
 
-// errLimited is the result of a test that has met a rate limit, which may be a proxy's. It is no problem at first.
+// errLimited is the result of a test that has met a rate limit, which may be a proxy's. It becomes a problem after maxLimited.
 var errLimited = errors.New("the node limits the rate of calls")
 
 // health is what the calls and the tests have shown about the node. Any client can make a call fail, so only a test
