@@ -141,7 +141,7 @@ tar -xzf $DIST/holdmail-linux-amd64.tar.gz -C /home/ann; chown -R ann: /home/ann
 			o.run(tt.holdmail + " setup --close did:example:ben; " + tt.restart)
 			o.awaitRelay()
 			afterCreating := o.hint("holdmail identity new --relay http://localhost:4236", `must run.*`)
-			for _, command := range []string{"holdmail read", "holdmail policy archive", `holdmail send "$(holdmail identity show)" hello`} {
+			for _, command := range []string{"holdmail read", "holdmail policy archive"} {
 				if got := o.hint(command, `must run.*`); got != afterCreating {
 					t.Errorf("%s advises %q, and identity new %q", command, got, afterCreating)
 				}

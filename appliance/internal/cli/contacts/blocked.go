@@ -60,7 +60,8 @@ func Block(path string, id did.ID) error {
 // unblock removes the lines with a name or a DID, and returns what they had.
 func unblock(path, nameOrDID string) (List, error) {
 	matches := func(c Contact) bool {
-		return isSame(c.DID, did.ID(nameOrDID)) || c.Name != "" && sameName(c.Name, singleSpaced(nameOrDID))
+		hasName := c.Name != "" && sameName(c.Name, singleSpaced(nameOrDID))
+		return hasName || isSame(c.DID, did.ID(nameOrDID))
 	}
 	blocked, err := ReadBlocked(path)
 	if blocked = slices.DeleteFunc(blocked, func(c Contact) bool { return !matches(c) }); len(blocked) == 0 {

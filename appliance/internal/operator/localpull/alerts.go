@@ -21,7 +21,8 @@ import (
 // The relay's heartbeat is never shared, because either process would hide the death of the other.
 func ShareAlerts(ctx context.Context, user string, before, after config.Config) {
 	p, ok := read(user)
-	if !ok || !p.calls(before) && !p.calls(after) {
+	callsRelay := p.calls(before) || p.calls(after)
+	if !ok || !callsRelay {
 		return
 	}
 	set := p.alertChanges(alertSettings(before), alertSettings(after))

@@ -204,9 +204,10 @@ func settingsWithoutSecrets(text string) (public string, omitted []string) {
 	all, known := installed.FileVariables(text), config.Names()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		value := all[name]
+		looksSecret := secretValue().MatchString(value) && name != ownersVariable
 		switch {
 		case value == "":
-		case installed.IsSecret(name, value) || !slices.Contains(known, name) || secretValue().MatchString(value) && name != ownersVariable:
+		case installed.IsSecret(name, value) || !slices.Contains(known, name) || looksSecret:
 			omitted = append(omitted, name)
 		default:
 			public = envfile.SetVariable(public, name, value)

@@ -42,9 +42,10 @@ func (v *visit) declinedThatFit() map[string]bool {
 		isKnown[inbox.SenderKey(c.DID)] = true
 	}
 	for _, p := range v.left.Parts {
+		isDue := p.IsProved || time.Since(p.Fetched).Abs() > lookupInterval
 		switch cost := inbox.CostOf(p.Bytes); {
 		case !p.IsDeclined:
-		case isKnown[p.Sender] && (p.IsProved || time.Since(p.Fetched).Abs() > lookupInterval):
+		case isKnown[p.Sender] && isDue:
 			wanted[p.ID] = true
 		case cost <= spare:
 			wanted[p.ID], spare = true, spare-cost

@@ -165,4 +165,9 @@ func number(b bool) int64 {
 }
 
 // isTested reports whether a node or a Gatekeeper has answered or failed since the start.
-func isTested(g *status.Gatekeeper) bool { return g != nil && (g.Answered != nil || g.Problem != "") }
+func isTested(g *status.Gatekeeper) bool {
+	if g == nil {
+		return false
+	}
+	return g.Answered != nil || g.Problem != ""
+}
