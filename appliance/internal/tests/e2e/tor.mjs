@@ -1,6 +1,6 @@
 // Two wallets write to each other. Each calls only its own relay:
 //
-//   ANNS_RELAY=http://127.0.0.1:4236 BOBS_RELAY=http://127.0.0.1:4238 node tor.mjs
+//   ANNS_RELAY=http://127.0.0.1:4236 ANNS_ONION=... BOBS_RELAY=http://127.0.0.1:4238 BOBS_ONION=... node tor.mjs
 //
 // It prints a line when the test must kill Bob's relay, and reads a line when the relay
 // is up again.
@@ -12,8 +12,8 @@ import { authcrypt, open } from './didcomm.mjs';
 import { Relay } from './relay.mjs';
 import { Wallet } from './wallet.mjs';
 
-const ann = { wallet: new Wallet('key', 1), relay: new Relay(process.env.ANNS_RELAY) };
-const bob = { wallet: new Wallet('key', 1), relay: new Relay(process.env.BOBS_RELAY) };
+const ann = { wallet: new Wallet('key', 1), relay: new Relay(process.env.ANNS_RELAY), onion: process.env.ANNS_ONION };
+const bob = { wallet: new Wallet('key', 1), relay: new Relay(process.env.BOBS_RELAY), onion: process.env.BOBS_ONION };
 
 await write(ann, bob, 'before the crash');
 console.log('crash');
@@ -26,8 +26,8 @@ await read(ann, bob, ['Grüße, 世界']);
 
 async function write(from, to, text) {
   const packed = await authcrypt(from.wallet, to.wallet, text);
-  const endpoint = await to.relay.endpoint(); // from the recipient's DID document, in practice
-  assert.match(endpoint, /^http:\/\/[a-z2-7]{56}\.onion\/didcomm$/);
+  assert.equal(await to.relay.endpoint(), null); // a relay tells its onion name only through Tor
+  const endpoint = `http://${to.onion}/didcomm`; // from the recipient's DID document, in practice
   const ids = await from.relay.deliver(from.wallet, endpoint, packed);
   assert.equal(ids.length, 1);
 }

@@ -78,7 +78,7 @@ func writeToEachOther(t *testing.T, near, far torMailbox) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	node := exec.CommandContext(ctx, program(t, "node"), "tor.mjs")
-	node.Env = append(os.Environ(), "ANNS_RELAY="+near.URL, "BOBS_RELAY="+far.URL)
+	node.Env = append(os.Environ(), "ANNS_RELAY="+near.URL, "ANNS_ONION="+near.tor.Onion, "BOBS_RELAY="+far.URL, "BOBS_ONION="+far.tor.Onion)
 	wrong := &output{}
 	node.Stderr = wrong
 	goOn, err := node.StdinPipe()
