@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
@@ -98,6 +99,7 @@ func textOf(answer []byte, name string) (string, error) {
 func (r *relay) notify(t testing.TB, w wallet, members extra) answer {
 	t.Helper()
 	challenge, audience := r.boundChallenge(t, w)
+	audience = cmp.Or(audience, "did:web:localhost") // of every relay without a name
 	all := extra{"audience": audience, "signature": w.sign("holdmail pickup\n" + audience + "\n" + challenge)}
 	maps.Copy(all, members)
 	return r.post(t, "/api/v1/notify", "application/json", string(w.proofWith(challenge, all)))

@@ -230,7 +230,7 @@ func TestEndpointPrefersThePublicURLToTheOnionName(t *testing.T) {
 		{"both", "https://relay.example", `{"endpoint":"https://relay.example/didcomm"}`},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			r := startRelay(t, "HOLDMAIL_ONION_NAME="+onion, "HOLDMAIL_PUBLIC_URL="+tt.url)
+			r := startRelay(t, "HOLDMAIL_ONION_NAME="+onion, "HOLDMAIL_PUBLIC_URL="+tt.url, "HOLDMAIL_HIDE_IP=off")
 			a := r.mustCallFrom(t, "", http.MethodGet, "/api/v1/didcomm-endpoint", nil)
 			if got := strings.TrimSpace(string(a.Body)); got != tt.want {
 				t.Errorf("%s, want %s", got, tt.want)
