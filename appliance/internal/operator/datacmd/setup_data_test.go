@@ -164,3 +164,18 @@ func TestTheCAFileOfARedisURLFollowsTheDataFolder(t *testing.T) {
 		t.Errorf("changes = %v, %q; want %s, and one note without the password", set, notes, want)
 	}
 }
+
+// Otherwise setup --data would tell everybody to keep the old copy for good.
+func TestTheShippedUnitsNeedNoOldFolder(t *testing.T) {
+	for _, unit := range []string{"holdmail.service", "holdmail-backup.service"} {
+		text, err := os.ReadFile("../../../../systemd/" + unit)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, folder := range []string{"/var/lib/holdmail", "/var/lib/private/holdmail"} {
+			if namesFolder(string(text), folder) {
+				t.Errorf("%s names %s", unit, folder)
+			}
+		}
+	}
+}
