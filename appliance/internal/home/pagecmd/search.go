@@ -132,7 +132,7 @@ func (s *server) matches(ctx context.Context, find *search, e journal.Entry, bud
 // passage is a part of an event.
 type passage struct{ place, text string }
 
-// passagesOf returns what a search looks at. Secrets are masked as on the page, so an excerpt has none.
+// passagesOf returns what a search looks at. Secrets are masked as on the page, and so in each excerpt.
 func (s *server) passagesOf(e journal.Entry, r webhook.Request) []passage {
 	m := maskFor(s.knownHooks(), e).withIDOf(r)
 	shown := s.event(e, r, m)

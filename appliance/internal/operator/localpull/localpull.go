@@ -1,7 +1,7 @@
 // Package localpull finds the holdmail pull of the user who sets a relay up, makes it follow that relay to another port,
 // and gives it the relay's URL for alerts.
 //
-// It reads and writes only with that user's rights, and knows nothing of other users.
+// It reads and writes only that user's files, with that user's rights.
 package localpull
 
 import (

@@ -131,7 +131,7 @@ func (d Delete) choose(ctx context.Context, opener *opening.Opener, end time.Tim
 	return aged.Deletable, err
 }
 
-// chooseStrangers returns the entries of strangers that may go, and how many of them have no proved sender.
+// chooseStrangers returns the entries of strangers that may go, and how many of them are anonymous.
 func (d Delete) chooseStrangers(ctx context.Context, owner did.ID, opener *opening.Opener) (entries []inbox.Entry, anonymous int, err error) {
 	file, _ := d.ContactsFile() // the contacts were read
 	if !paths.Exists(file) {
