@@ -35,6 +35,7 @@ type relay struct {
 	leased        map[string]bool // the keys are ids
 	acked         []string
 	answers       map[string]webhook.Response
+	ahead         []string // the deliveries that a call has answered and not removed
 	hooks         []string
 	deadlines     map[string]float64
 	registrations int
@@ -42,11 +43,13 @@ type relay struct {
 	asked         int    // how many deliveries the last poll has asked for
 	isOld         bool   // refuse a poll for more than 16 deliveries
 	down          bool   // answer all calls with an error
+	failsAhead    bool   // refuse a call that only answers
 	diskFull      bool   // refuse to register hooks
 	failed        int    // calls while down
 	longestAck    int    // bytes
 	losses        string // more fields of the status, each after a comma
 	clock         time.Time
+	waits         time.Duration // how long a poll waits for deliveries
 	added         chan struct{} // has space for one signal
 }
 
@@ -64,7 +67,7 @@ type delivery struct {
 
 func newRelay(t testing.TB, setup seal.Setup) *relay {
 	r := &relay{setup: setup, leased: map[string]bool{}, answers: map[string]webhook.Response{}, added: make(chan struct{}, 1),
-		clock: time.UnixMilli(1760000000000).AddDate(10, 0, 0)}
+		clock: time.UnixMilli(1760000000000).AddDate(10, 0, 0), waits: 20 * time.Millisecond}
 	s := httptest.NewServer(r)
 	t.Cleanup(s.Close)
 	r.url = s.URL
@@ -113,7 +116,6 @@ func (r *relay) register(w http.ResponseWriter, q *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// next waits for deliveries for up to 20 milliseconds.
 func (r *relay) next(w http.ResponseWriter, q *http.Request) {
 	r.polls++
 	limit, err := strconv.Atoi(q.FormValue("max"))
@@ -132,7 +134,7 @@ func (r *relay) next(w http.ResponseWriter, q *http.Request) {
 		select {
 		case <-r.added:
 		case <-q.Context().Done():
-		case <-time.After(20 * time.Millisecond):
+		case <-time.After(r.waits):
 		}
 		r.mu.Lock()
 		batch = r.lease(limit)
@@ -174,6 +176,13 @@ func (r *relay) ack(w http.ResponseWriter, q *http.Request) {
 			r.queue = slices.Delete(r.queue, i, i+1)
 			r.acked = append(r.acked, id)
 		}
+	}
+	if len(body.IDs) == 0 {
+		if r.failsAhead {
+			http.Error(w, "down", http.StatusServiceUnavailable)
+			return
+		}
+		r.ahead = slices.AppendSeq(r.ahead, maps.Keys(body.Answers))
 	}
 	maps.Copy(r.answers, body.Answers)
 	io.WriteString(w, `{"acked":1}`)

@@ -294,7 +294,8 @@ func (p *Pull) start(ctx context.Context, try plan.Try) {
 // commit saves the changes of the plan, and does what has waited for that. It reports whether it has saved any.
 func (p *Pull) commit(ctx context.Context) bool {
 	began := time.Now()
-	if p.failure != nil || !p.saver.commit() {
+	answer := func() { p.fetcher.AnswerAhead(ctx, p.plan.UnsavedAnswers()) }
+	if p.failure != nil || !p.saver.commit(answer) {
 		return false
 	}
 	p.fetcher.Committed(time.Since(began))

@@ -433,6 +433,52 @@ func TestOnlyWaitingSendersGetAnAnswer(t *testing.T) {
 	}
 }
 
+func TestOnlyALoneSmallAnswerGoesAheadOfItsAcknowledgement(t *testing.T) {
+	for _, tt := range []struct {
+		name       string
+		ids        []string
+		bytes      int
+		failsAhead bool
+		wantAhead  []string
+	}{
+		{"lone", []string{"a"}, 100, false, []string{"a"}},
+		{"lone, and that call fails", []string{"a"}, 100, true, nil},
+		{"large", []string{"a"}, 100_000, false, nil},
+		{"several", []string{"a", "b"}, 100, false, nil},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			h := newHome(t)
+			h.handler.answer = func(pull.Delivery) (webhook.Response, error) {
+				return webhook.Response{Status: 201, Body: make([]byte, tt.bytes)}, nil
+			}
+			h.relay.failsAhead, h.relay.waits = tt.failsAhead, time.Minute
+			h.relay.add(h.seal("first", h.now, post("its save creates the redo log")))
+			stop, wait := h.run(h.handler)
+			eventually(t, "the first is acknowledged", func() bool { return len(h.relay.ackedIDs()) == 1 })
+			var live []delivery
+			for _, id := range tt.ids {
+				d := h.seal(id, h.now, post(id))
+				d.Live = true
+				live = append(live, d)
+			}
+			h.relay.add(live...)
+			eventually(t, "all are acknowledged", func() bool { return len(h.relay.ackedIDs()) == 1+len(live) })
+			stop()
+			if err := wait(); err != nil {
+				t.Fatal(err)
+			}
+			if ahead := inspect(h.relay, func() []string { return h.relay.ahead }); !slices.Equal(ahead, tt.wantAhead) {
+				t.Errorf("answered ahead: %q, want %q", ahead, tt.wantAhead)
+			}
+			for _, id := range tt.ids {
+				if got := inspect(h.relay, func() webhook.Response { return h.relay.answers[id] }); got.Status != 201 || len(got.Body) != tt.bytes {
+					t.Errorf("%s has got %d with %d bytes, want 201 with %d", id, got.Status, len(got.Body), tt.bytes)
+				}
+			}
+		})
+	}
+}
+
 // The relay fails for a moment while the handler works.
 func TestLostAnswersAreAcknowledgedLater(t *testing.T) {
 	h := newHome(t)

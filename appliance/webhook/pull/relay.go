@@ -208,7 +208,7 @@ func (r *Relay) register(ctx context.Context, hooks []Hook) error {
 // acknowledge has the relay remove deliveries. answers are for senders that still wait.
 func (r *Relay) acknowledge(ctx context.Context, ids []string, answers map[string]webhook.Response) error {
 	body := struct {
-		IDs     []string                    `json:"ids"`
+		IDs     []string                    `json:"ids,omitempty"`
 		Answers map[string]webhook.Response `json:"answers,omitempty"`
 	}{ids, answers}
 	return r.call(ctx, call{method: http.MethodPost, path: "/relay/v1/ack", body: body})

@@ -30,17 +30,19 @@ type saver struct {
 // then has release call f after the next commit.
 func (s *saver) then(f func()) { s.waiting = append(s.waiting, f) }
 
-// commit saves all changes in one transaction, and reports whether it has.
-func (s *saver) commit() bool {
+// commit saves all changes in one transaction, and reports whether it has. It may call beforeSync, as SaveOverlapping says.
+func (s *saver) commit(beforeSync func()) bool {
 	if s.stalled || !s.plan.HasUnsaved() && len(s.waiting) == 0 {
 		return false
 	}
+	var err error
 	entries, sync := s.plan.Unsaved()
-	save := s.journal.SaveUnsynced
 	if sync {
-		save = s.journal.Save
+		err = s.journal.SaveOverlapping(s.time().Wall, beforeSync, entries...)
+	} else {
+		err = s.journal.SaveUnsynced(s.time().Wall, entries...)
 	}
-	if err := save(s.time().Wall, entries...); err != nil {
+	if err != nil {
 		s.writeFailed(err)
 		return false
 	}

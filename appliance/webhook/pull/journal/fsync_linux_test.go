@@ -36,7 +36,10 @@ func TestTheJournalAndItsRedoLogAreSynced(t *testing.T) {
 				if err := r.create(); err != nil {
 					return err
 				}
-				return r.add(1, []byte("record"), true)
+				if err := r.add(1, []byte("record")); err != nil {
+					return err
+				}
+				return r.sync()
 			}
 		},
 	}, saveIsSynced("Save", (*Journal).Save, Entry{Number: 1}),

@@ -74,18 +74,21 @@ func (r *redoLog) create() (err error) {
 // errNeedsCommit means that the redo log is closed or full.
 var errNeedsCommit = errors.New("the redo log cannot take the record")
 
-// add writes a record, which may be empty. Once it returns nil, the record survives a kill. With sync, it and all earlier
-// ones survive a power cut.
-func (r *redoLog) add(commit int, record []byte, sync bool) (err error) {
-	if r.file == nil || !r.writer.HasRoom(uint64(commit), record) {
+// add writes a record, which may be empty. Once it returns nil, the record survives a kill.
+func (r *redoLog) add(commit int, record []byte) error {
+	switch {
+	case r.file == nil || !r.writer.HasRoom(uint64(commit), record):
 		return errNeedsCommit
+	case len(record) == 0:
+		return nil
 	}
-	if len(record) > 0 {
-		err = r.writer.Append(r.file, uint64(commit), record)
-	}
-	if err == nil && sync {
-		err = syncData(r.file)
-	}
+	return r.closeOnError(r.writer.Append(r.file, uint64(commit), record))
+}
+
+// sync makes the added records survive a power cut.
+func (r *redoLog) sync() error { return r.closeOnError(syncData(r.file)) }
+
+func (r *redoLog) closeOnError(err error) error {
 	if err != nil {
 		r.close()
 	}

@@ -332,6 +332,34 @@ func TestAFailedRecordIsCommittedWithTheEarlierOnes(t *testing.T) {
 	f.killed().wantRecovered("b c d e")
 }
 
+func TestAChangeCanBeReadAndSurvivesAKillBeforeItsSync(t *testing.T) {
+	f := newFixture(t)
+	f.backlog("a")
+	var killed *fixture
+	var waiting string
+	check(t, f.SaveOverlapping(start(), func() { killed, waiting = f.killed(), ids(f, f.Waiting()) }, new(delivery("b", journal.Waiting))))
+	if waiting != "a b" {
+		t.Fatalf("waiting before the sync: %q, want a and b", waiting)
+	}
+	killed.wantRecovered("a b")
+}
+
+func TestAChangeIsTakenBackIfItsSyncAndItsCommitFail(t *testing.T) {
+	f := newFixture(t)
+	f.backlog("a")
+	f.save("b", journal.Waiting)
+	c := delivery("c", journal.Waiting)
+	c.Sealed = make([]byte, 50_000)
+	f.FailCommits(true)
+	if err := f.SaveOverlapping(start(), func() { check(t, f.FailRedo()) }, &c); err == nil || f.seen("c") {
+		t.Fatalf("got %v, want an error, and no entry in the ledger", err)
+	}
+	f.wantWaiting("a b")
+	f.FailCommits(false)
+	check(t, f.Save(start(), &c))
+	f.killed().wantRecovered("a b c")
+}
+
 func TestAFailedCommitLosesOnlyItsOwnChange(t *testing.T) {
 	f := newFixture(t)
 	f.settle(journal.Accepted, f.backlog("a", "b")[0])

@@ -19,7 +19,14 @@ import (
 // counts an entry's age from now, or from the time at which the relay claims to have received a
 // delivery, whichever is later.
 func (j *Journal) Save(now time.Time, entries ...*Entry) error {
-	return j.saveAll(now, entries, synced)
+	return j.SaveOverlapping(now, nil, entries...)
+}
+
+// SaveOverlapping is like Save, and calls start between its write and its sync, so that other work can overlap the sync. By
+// then, readers see the changes, and they survive a kill. A save that commits has no such moment, and leaves out start.
+// start may only read the journal's entries.
+func (j *Journal) SaveOverlapping(now time.Time, start func(), entries ...*Entry) error {
+	return j.saveAll(now, entries, durability{sync: true, beforeSync: start})
 }
 
 // SaveUnsynced is like Save, but leaves out the sync unless a delivery is new or has failed. The changes then survive the end of
@@ -28,7 +35,7 @@ func (j *Journal) SaveUnsynced(now time.Time, entries ...*Entry) error {
 	if slices.ContainsFunc(entries, func(e *Entry) bool { return e.Number == 0 || e.Failed() }) {
 		return j.Save(now, entries...)
 	}
-	return j.saveAll(now, entries, unsynced)
+	return j.saveAll(now, entries, durability{})
 }
 
 func (j *Journal) saveAll(now time.Time, entries []*Entry, d durability) error {

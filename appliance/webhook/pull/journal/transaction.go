@@ -24,14 +24,14 @@ func (j *Journal) viewFile(fn func(*bbolt.Tx) error) error {
 	return j.judgeDamage(boltfile.View(j.db, fn))
 }
 
-// durability says how far a change must get.
-type durability int
+// durability says how far a change must get. With the zero value, it survives a kill.
+type durability struct {
+	sync       bool   // it survives a power cut, and so do all earlier changes
+	commit     bool   // it is in the file, and so are all earlier changes
+	beforeSync func() // if set, it runs once a record of the redo log has the change
+}
 
-const (
-	unsynced  durability = iota // it survives a kill
-	synced                      // it survives a power cut, and so do all earlier changes
-	committed                   // it is in the file, and so are all earlier changes
-)
+var committed = durability{commit: true}
 
 // change makes all changes of fn or none, and corrects the counts if it fails. The caller holds the lock.
 func (j *Journal) change(d durability, fn func(trees) error) error {
@@ -57,16 +57,32 @@ func (j *Journal) change(d durability, fn func(trees) error) error {
 
 // write writes a small change to the redo log if it can, and otherwise commits. next includes own.
 func (j *Journal) write(d durability, next *overlay, own changes) error {
-	if d != committed && own.size() <= maxRedoRecordBytes {
-		record := own.record()
-		if j.redo.add(next.commit, record, d == synced) == nil {
-			next.changes.add(record) // the overlay must not share the memory of a request with the caller
-			j.overlay.Store(next)
+	if !d.commit && own.size() <= maxRedoRecordBytes {
+		if j.record(d, next, own.record()) == nil {
 			return nil
 		}
 		_ = j.redo.create() // the commit reports a disk that fails
 	}
 	return j.commit(own.writeTo)
+}
+
+// record adds a record to the redo log, and makes next the overlay.
+func (j *Journal) record(d durability, next *overlay, record []byte) (err error) {
+	if err := j.redo.add(next.commit, record); err != nil {
+		return err
+	}
+	next.changes.add(record) // the overlay must not share the memory of a request with the caller
+	before := j.overlay.Swap(next)
+	if d.beforeSync != nil {
+		d.beforeSync()
+	}
+	if d.sync {
+		err = j.redo.sync()
+	}
+	if err != nil {
+		j.overlay.Store(before)
+	}
+	return err
 }
 
 // commit writes the overlay and then the changes of fn to the file. They are on the disk once it returns nil.

@@ -13,6 +13,7 @@ const (
 	maxAckCalls     = 4         // calls at the same time
 	maxAnswerBytes  = 16 << 20  // limits the responses that wait for a call
 	maxCallBytes    = 256 << 10 // limits the responses in one call, unless it has only one
+	maxAheadBytes   = 8 << 10   // limits a response that is sent twice
 	headerBytes     = 32        // what a header takes in memory besides its text
 )
 
@@ -64,6 +65,17 @@ func (f *Fetcher) Acknowledge(id string, answer *webhook.Response) {
 	f.acks.answers, f.acks.bytes = append(f.acks.answers, a), f.acks.bytes+a.size()
 }
 
+// AnswerAhead sends a lone sender its response, which removes nothing at the relay and so need not wait for the journal's sync.
+// The acknowledgement carries it again, because it may overtake this call. Under load, shared calls and syncs save more.
+func (f *Fetcher) AnswerAhead(ctx context.Context, answers map[string]webhook.Response) {
+	isLone := len(answers) == 1 && f.sinceSeveral > 1 && f.acks.calls < maxAckCalls
+	for id, answer := range answers {
+		if isLone && (answered{id, answer}).size() <= maxAheadBytes {
+			f.sendAcknowledgement(ctx, nil, answers)
+		}
+	}
+}
+
 // SendAcknowledgements starts the calls, unless a round is active. Responses go first, since their senders wait.
 func (f *Fetcher) SendAcknowledgements(ctx context.Context) {
 	f.endRound()
@@ -93,7 +105,7 @@ func (f *Fetcher) sendAcknowledgement(ctx context.Context, ids []string, answers
 		err := f.Source.Acknowledge(calling, ids, answers)
 		return func() {
 			f.acks.calls--
-			if err == nil || ctx.Err() != nil {
+			if err == nil || ctx.Err() != nil || len(ids) == 0 {
 				return
 			}
 			f.Log.Warn("the relay has missed an acknowledgement", "deliveries", len(ids), "cause", err)

@@ -39,6 +39,7 @@ type polls struct {
 	quickest     time.Duration // the shortest poll since the hooks were registered, or 0
 	waitingSince time.Time     // the earliest arrival of a sender that may still wait
 	relayAhead   time.Duration // how far the relay's clock is ahead, as compareClocks finds it
+	sinceSeveral int           // how many polls have passed since one has brought several deliveries
 	fruitless    int           // how many quick polls in a row have brought nothing
 
 	failures     int          // how many calls have failed since the last poll that has succeeded
@@ -133,6 +134,9 @@ func (f *Fetcher) polled(deliveries []Delivery, err error, took time.Duration) {
 	}
 	f.failures, f.outage = 0, retry.Outage{}
 	f.quickest = min(cmp.Or(f.quickest, took), took)
+	if f.sinceSeveral++; len(deliveries) > 1 {
+		f.sinceSeveral = 0
+	}
 	isEmpty := len(deliveries) == 0
 	f.drained = isEmpty && !f.released
 	f.Sink.Begin(f.drained && f.asked.Sub(f.left) > leaseTime) // a lease hides a delivery from the polls

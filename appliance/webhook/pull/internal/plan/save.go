@@ -60,6 +60,17 @@ func (p *Plan) Unsaved() (entries []*journal.Entry, sync bool) {
 	return entries, p.unsaved.needSync
 }
 
+// UnsavedAnswers returns the responses that the acknowledgements after the next commit will carry.
+func (p *Plan) UnsavedAnswers() map[string]webhook.Response {
+	answers := map[string]webhook.Response{}
+	for _, d := range p.unsaved.deliveries {
+		if d.then.acknowledge && d.then.answer != nil {
+			answers[d.entry.ID] = *d.then.answer
+		}
+	}
+	return answers
+}
+
 // Saved takes back the entries of Unsaved, as the journal has numbered them. No other call may come between the two.
 func (p *Plan) Saved(now Time, entries []*journal.Entry) {
 	p.now = now
