@@ -23,7 +23,7 @@ func (j *Journal) Save(now time.Time, entries ...*Entry) error {
 }
 
 // SaveOverlapping is like Save, and calls start between its write and its sync, so that other work can overlap the sync. By
-// then, readers see the changes, and they survive a kill. A save that commits has no such moment, and leaves out start.
+// then, readers see the changes, and they survive a kill. A save that commits leaves out start.
 // start may only read the journal's entries.
 func (j *Journal) SaveOverlapping(now time.Time, start func(), entries ...*Entry) error {
 	return j.saveAll(now, entries, durability{sync: true, beforeSync: start})

@@ -65,7 +65,7 @@ func (f *Fetcher) Acknowledge(id string, answer *webhook.Response) {
 	f.acks.answers, f.acks.bytes = append(f.acks.answers, a), f.acks.bytes+a.size()
 }
 
-// AnswerAhead sends a lone sender its response, which removes nothing at the relay and so need not wait for the journal's sync.
+// AnswerAhead sends a lone sender its response. The relay keeps the delivery, so this need not wait for the journal's sync.
 // The acknowledgement carries it again, because it may overtake this call. Under load, shared calls and syncs save more.
 func (f *Fetcher) AnswerAhead(ctx context.Context, answers map[string]webhook.Response) {
 	isLone := len(answers) == 1 && f.sinceSeveral > 1 && f.acks.calls < maxAckCalls
@@ -97,6 +97,7 @@ func (f *Fetcher) SendAcknowledgements(ctx context.Context) {
 
 // sendAcknowledgement also works after ctx has ended, since the journal has the deliveries. If the relay misses it, the
 // Fetcher tries again without the responses: their senders have a plain 200 by then. With Once, that is left to the next run.
+// A call of AnswerAhead is made only once.
 func (f *Fetcher) sendAcknowledgement(ctx context.Context, ids []string, answers map[string]webhook.Response) {
 	f.acks.calls++
 	f.Loop.Work(func() func() {

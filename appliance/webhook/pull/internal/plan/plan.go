@@ -2,8 +2,8 @@
 // age and their room.
 //
 // A Plan is a state machine. Its methods tell it what has happened and when, and [Plan.Next] returns what to do about it.
-// [Plan.Unsaved] returns what to write, and nothing that depends on a write happens before [Plan.Saved]. Only copies of
-// entries leave a Plan.
+// [Plan.Unsaved] returns what to write, and nothing that depends on a write happens before [Plan.Saved], apart from the
+// responses of [Plan.UnsavedAnswers]. Only copies of entries leave a Plan.
 //
 // The package has no clock, goroutine, log or journal, and changes nothing outside itself. It reads settled deliveries
 // from a [History], and asks an [Inspector] about requests, because it has neither a key nor secrets.

@@ -77,7 +77,7 @@ func (p *Plan) Finished(now Time, id, to string, r Result) {
 	p.replan(d) // a newer event or another filter may have come during the try
 }
 
-// settle records the result of a try that counts. After the commit, a sender that waits for this target gets the response,
+// settle records the result of a try that counts. With the commit, a sender that waits for this target gets the response,
 // and the queue moves on to its next delivery.
 func (p *Plan) settle(j *job, t *journal.Target, r Result) {
 	d, q, neededSync := j.d, j.q, p.unsaved.needSync

@@ -15,7 +15,7 @@ type changes struct {
 // afterCommit is what must not happen to a delivery before it is saved.
 type afterCommit struct {
 	acknowledge bool
-	answer      *webhook.Response // for the acknowledgement
+	answer      *webhook.Response // for the acknowledgement; UnsavedAnswers has it earlier
 	report      bool              // it has a new result
 }
 
@@ -71,7 +71,7 @@ func (p *Plan) UnsavedAnswers() map[string]webhook.Response {
 	return answers
 }
 
-// Saved takes back the entries of Unsaved, as the journal has numbered them. No other call may come between the two.
+// Saved takes back the entries of Unsaved, as the journal has numbered them. Only UnsavedAnswers may come between the two.
 func (p *Plan) Saved(now Time, entries []*journal.Entry) {
 	p.now = now
 	saved := p.unsaved
