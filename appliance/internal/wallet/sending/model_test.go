@@ -63,6 +63,7 @@ type history struct {
 	arrived   *[sha256.Size]byte                    // the digest of the message, until that ends
 	isDamaged bool                                  // the letter may lose its content
 	isHarmed  bool                                  // the open letter may be given up
+	isMended  bool                                  // the relays take all kinds of parts
 }
 
 // trouble is what happens to a relay after so many posts. -1 also hits the query for its offer.
@@ -96,7 +97,10 @@ func (h *history) run(troubles []trouble, run func(context.Context) error) (isKi
 	isCancelled, isAlone := false, maxInFlight == 1
 	for i, f := range h.relays {
 		posts := 0
-		offer := rapid.SampledFrom([]string{rawOffer, roomyOffer}).Draw(h.rt, "offer")
+		offer := rawOffer
+		if !h.isMended {
+			offer = rapid.SampledFrom([]string{rawOffer, roomyOffer}).Draw(h.rt, "offer")
+		}
 		f.change(func() { f.offer = offer })
 		f.answerWith(func(q request) answer {
 			h.mu.Lock()
@@ -294,7 +298,7 @@ func (h *history) forgetParts() {
 // waitADay lets the relays lose all parts.
 func (h *history) waitADay() {
 	h.forgetParts()
-	h.edit(h.t, func(l *outbox.Letter) {
+	editAll(h.t, h.Mail, func(l *outbox.Letter) { // a held letter grows older too
 		if l.Upload != nil {
 			for url, has := range l.Upload.Progress {
 				l.Upload.Progress[url] = outbox.Confirmed{Parts: has.Parts, Since: has.Since.Add(-25 * time.Hour)}
@@ -310,6 +314,7 @@ func (h *history) waitAWeek() {
 
 // finish mends the relays, and has the outbox send what waits.
 func (h *history) finish() {
+	h.isMended = true
 	h.edit(h.t, func(l *outbox.Letter) { l.NextTry = time.Time{} })
 	before, _ := h.open()
 	for range 2 { // the first round may give an expired letter up
