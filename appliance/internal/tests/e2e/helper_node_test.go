@@ -23,8 +23,11 @@ type node struct {
 	mu        sync.Mutex // guards the rest
 	documents map[string]json.RawMessage
 	files     map[string][]byte
-	requests  []*http.Request // all that arrived
+	requests  []*http.Request // all that arrived, except testOfTheNode
 }
+
+// testOfTheNode is the call that a relay makes by itself, whenever a test of its node is due.
+const testOfTheNode = "/api/v1/did/did:cid:bagaaieraaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 
 func startNode(t testing.TB) *node {
 	t.Helper()
@@ -55,9 +58,11 @@ func startNode(t testing.TB) *node {
 	mux.HandleFunc("GET /api/v1/ipfs/{kind}/{cid}", n.file)
 	mux.HandleFunc("POST /", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, `[]`) }) // also dids/remove
 	n.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		n.mu.Lock()
-		n.requests = append(n.requests, r.Clone(t.Context()))
-		n.mu.Unlock()
+		if r.RequestURI != testOfTheNode {
+			n.mu.Lock()
+			n.requests = append(n.requests, r.Clone(t.Context()))
+			n.mu.Unlock()
+		}
 		h := w.Header()
 		h.Set("Content-Type", "application/json; charset=utf-8")
 		h.Set("X-Powered-By", "Express")
