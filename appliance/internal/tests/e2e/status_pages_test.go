@@ -177,6 +177,7 @@ func TestTheHookPageSearchesPagesAndTellsHowAScriptEnded(t *testing.T) {
 		b.do(t, "type", " nobody")
 		b.sees(t, "#why", "No event matches")
 
+		b.do(t, "resize", "1100") // a narrow window hides the list behind an event
 		b.do(t, "evaluate", "choose({ event: 1 })")
 		b.sees(t, "#facts", "Event 1 ")
 		b.do(t, "evaluate", "byID('search').focus()")
