@@ -117,7 +117,7 @@ func (p *parcel) post(ctx context.Context) try {
 func (p *parcel) canReshape() bool { return p.draft.fileBytes() > 0 && !p.letter.MayHaveArrived() }
 
 // findTakerOfWhole reports whether a relay that cannot take the parts of a short upload would take its draft in one
-// envelope, as a fallback may. That relay is then called first.
+// envelope, as a fallback may. That relay is then called first. A cancellation has removed the parts, and leaves no taker.
 func (p *parcel) findTakerOfWhole(ctx context.Context) bool {
 	if !p.canReshape() || isLong(p.letter) || ctx.Err() != nil {
 		return false
@@ -126,7 +126,7 @@ func (p *parcel) findTakerOfWhole(ctx context.Context) bool {
 		if !isUnfit(r.last.err) {
 			continue
 		}
-		if c, _ := p.choiceAt(ctx, r); c.shape == whole {
+		if c, _ := p.choiceAt(ctx, r); c.shape == whole && p.slot.CheckParts() == nil {
 			p.taker, r.last = r, try{}
 			return true
 		}
