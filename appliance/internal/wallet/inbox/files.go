@@ -115,7 +115,7 @@ func (r received) removable(folder string) (names []string, isAll bool) {
 func (r received) isUnchanged(name string, file fs.DirEntry) bool {
 	_, inside, isUnpacked := strings.Cut(name, "/")
 	if !isUnpacked {
-		now, _ := file.Info()
+		now, _ := r.root.Lstat(name) // on Windows, a folder on FAT or a share does not list the ids of its files
 		return slices.ContainsFunc(r.files, func(saved fs.FileInfo) bool { return os.SameFile(saved, now) && saved.ModTime().Equal(now.ModTime()) })
 	}
 	return file.Type().IsRegular() && slices.ContainsFunc(r.inventories, func(v inventory) bool {

@@ -118,10 +118,7 @@ func (r *reader) wantFiles(t *testing.T, arguments, want string) {
 
 func (r *reader) wantNames(t *testing.T, pattern string, want int) {
 	t.Helper()
-	ofWindows := func(path string) bool { // Wine keeps a stream as a file, and the lock of a folder is one on Windows
-		return strings.HasSuffix(path, ":Zone.Identifier") || filepath.Base(path) == ".holdmail-lock"
-	}
-	if got := slices.DeleteFunc(r.files(pattern), ofWindows); len(got) != want {
+	if got := r.files(pattern); len(got) != want {
 		t.Errorf("%s matches %q, want %d names", pattern, got, want)
 	}
 }

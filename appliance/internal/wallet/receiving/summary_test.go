@@ -24,7 +24,9 @@ func withPhoto(m *didcrypt.Message) {
 func (r *reader) files(pattern string) []string {
 	files, err := filepath.Glob(filepath.Join(r.mail(), pattern))
 	must(r.t, err)
-	return files
+	return slices.DeleteFunc(files, func(path string) bool { // Wine keeps a stream as a file, and the lock of a folder is one on Windows
+		return strings.HasSuffix(path, ":Zone.Identifier") || filepath.Base(path) == ".holdmail-lock"
+	})
 }
 
 func (r *reader) wantSummaries(want int) []string {
