@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/holdmail/holdmail/storage"
+	"github.com/holdmail/holdmail/storage/bolt/internal/file"
+	"github.com/holdmail/holdmail/storage/bolt/internal/layered"
 )
 
 // pagesWritten returns how many pages the commit of fn writes, including its meta page.
@@ -68,7 +70,16 @@ func TestTheSizeLimitRefusesInItsOwnName(t *testing.T) {
 	o := smallOptions()
 	o.Log = slog.New(slog.NewTextHandler(&log, nil))
 	s := mustOpen(t, filepath.Join(t.TempDir(), "holdmail.db"), o)
-	s.file.Space().MapLimit = limit
+	setLimit := func(bytes int64) { // only the writer may touch it
+		set := func(*layered.Tx, file.Work) error {
+			s.file.Space().MapLimit = bytes
+			return nil
+		}
+		if err := s.file.Do(t.Context(), file.Task{Run: set, IsBookkeeping: true}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	setLimit(limit)
 	for _, size := range []int{1 << 20, 16 << 10} {
 		var err error
 		for err == nil {
@@ -87,8 +98,7 @@ func TestTheSizeLimitRefusesInItsOwnName(t *testing.T) {
 	s.mustRemove(t, "ann", listIDs(t, s, "ann"))
 	s.mustAdd(t, []byte("new"), "ann")
 
-	s.awaitWriter(t)
-	s.file.Space().MapLimit = limit / 2 // a file that is above the limit already
+	setLimit(limit / 2) // a file that is above the limit already
 	s.mustAdd(t, make([]byte, limit), "ann")
 }
 
