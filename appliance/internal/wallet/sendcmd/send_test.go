@@ -15,6 +15,7 @@ import (
 	"github.com/holdmail/holdmail/appliance/client"
 	"github.com/holdmail/holdmail/appliance/client/identity"
 	"github.com/holdmail/holdmail/appliance/did"
+	"github.com/holdmail/holdmail/appliance/internal/base/terminal"
 	"github.com/holdmail/holdmail/appliance/internal/cli/contacts"
 	"github.com/holdmail/holdmail/appliance/internal/cli/installed/installedtest"
 	"github.com/holdmail/holdmail/appliance/internal/wallet"
@@ -105,7 +106,7 @@ func TestAnAmbiguousTextSendsNothing(t *testing.T) {
 		{line: "send ann a.pdf --again", err: "run: holdmail send ann --again --attach a.pdf"},
 		{line: "send ann a.pdf --attach b.pdf", err: "run: holdmail send ann --attach b.pdf --attach a.pdf"},
 		{line: "reply 1 a.pdf", err: "run: holdmail reply 1 --attach a.pdf"},
-		{line: "send ann a.pdf --", err: "run: holdmail send ann --attach a.pdf --"},
+		{line: "send ann a.pdf --", err: "run: holdmail send ann --attach a.pdf " + terminal.ShellWord("--")},
 		{line: "send ann -- a.pdf", text: "a.pdf"},
 		{line: "send -- ann b.pdf", text: "b.pdf"},
 		{line: "send ann ben", text: "ben"},
