@@ -28,7 +28,7 @@ const (
 	// followedSuffix makes the name of the mark of a followed letter. The mark is a file of its own, because an upload may
 	// hold the letter's lock for hours, and because a full disk still takes an empty file.
 	followedSuffix = ".followed"
-	// stopSuffix makes the name of the lock that StopUpload holds.
+	// stopSuffix makes the name of the lock that Stop holds.
 	stopSuffix = ".stop"
 )
 

@@ -20,8 +20,8 @@ import (
 )
 
 var (
-	// ErrCancelled means that a command has removed the parts of a letter, and is about to remove the letter.
-	ErrCancelled = errors.New("the upload has been cancelled")
+	// ErrCancelled means that a command has stopped a letter, and is about to remove it.
+	ErrCancelled = errors.New("the message has been cancelled")
 	// ErrNoParts means that the file with the parts of a letter is gone for another reason.
 	ErrNoParts = errors.New("its files are no longer in the outbox")
 	// ErrDamagedPart means that a part is not what was saved.
@@ -181,13 +181,13 @@ func (s *Slot) Part(u *Upload, i int) ([]byte, error) {
 	return envelope, nil
 }
 
-// CheckParts returns ErrCancelled or ErrNoParts if the parts are gone, and another error if the whole outbox is.
+// CheckParts returns ErrCancelled if the letter is stopped, ErrNoParts if its parts are gone, and another error if the whole outbox is.
 func (s *Slot) CheckParts() error {
-	if s.box.HasParts(s.id) {
-		return nil
-	}
-	if s.box.IsBusy(s.id + stopSuffix) {
+	switch hasParts := s.box.HasParts(s.id); { // Stop removes them last
+	case s.IsStopped():
 		return ErrCancelled
+	case hasParts:
+		return nil
 	}
 	return cmp.Or(s.inPlace(), ErrNoParts)
 }
@@ -198,9 +198,14 @@ func (o Outbox) HasParts(id string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// StopUpload removes the parts of a letter without its lock, which stops an upload that has the lock. Until end is called,
-// other commands leave the letter to the caller.
-func (o Outbox) StopUpload(id string) (end func()) {
+// IsStopped reports whether a command waits to cancel a letter, which must then not be posted.
+func (o Outbox) IsStopped(id string) bool { return o.IsBusy(id + stopSuffix) }
+
+// IsStopped is Outbox.IsStopped for the letter in the slot.
+func (s *Slot) IsStopped() bool { return s.box.IsStopped(s.id) }
+
+// Stop marks a letter as stopped until end is called, and removes its parts. It does not need the letter's lock.
+func (o Outbox) Stop(id string) (end func()) {
 	mark, err := o.Lock(id + stopSuffix)
 	o.removeParts(id) // after a failure, the caller waits for the end of the upload
 	if err != nil {

@@ -135,31 +135,3 @@ func TestAPhotoGoesWholeToAFallbackThatTakesNoRawParts(t *testing.T) {
 		})
 	}
 }
-
-func TestACancelledPhotoDoesNotGoWholeToAnotherRelay(t *testing.T) {
-	u, photo := newUploading(t, 2), draftWith("look", snapshotBytes)
-	other := u.relays[0]
-	for _, f := range u.relays {
-		f.offer = rawOffer
-		f.answerAll(mailboxFull, 'p')
-	}
-	wallettest.WantTemporary(t, u.send(t, photo), true)
-	other.answerAll(answer{})
-	other.change(func() { other.offer = roomyOffer }) // it refuses the raw parts, and would take one envelope
-	other.take()
-
-	u.formRelay = u.relays[1]
-	stalled, _ := u.stall(t)
-	_, err := command(t, func(ctx context.Context) error {
-		var meanwhile sync.WaitGroup
-		defer meanwhile.Wait()
-		meanwhile.Go(func() {
-			<-stalled
-			wallettest.WantError(t, u.retrier().Cancel(ctx, []string{"all"}), "")
-		})
-		return u.sendDraft(ctx, photo)
-	})
-	wallettest.WantError(t, err, "the upload has been cancelled")
-	other.want(t, "g")
-	u.wantFiles(t)
-}

@@ -50,6 +50,11 @@ func (p Retrier) allEntries() ([]entry, error) {
 	return entries, nil
 }
 
+func (e entry) isGone() bool {
+	_, err := e.box.Letter(e.ID)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
 func (e entry) listed() Listed {
 	isSending := e.box.IsSending(e.Letter)
 	if !isSending {
@@ -88,7 +93,7 @@ func (p Retrier) SendWaiting(ctx context.Context) error {
 	}
 	p.retry(ctx, func(l outbox.Letter) bool { return l.Unattended().State != outbox.Started || l.IsTooLate() })
 	waits := func(e entry) bool {
-		isCancelled := e.Upload != nil && !e.box.HasParts(e.ID)
+		isCancelled := e.box.IsStopped(e.ID) || e.isGone() // the cancellation may have ended just now
 		hasDied := e.OutlivesSend() && isInterrupted(e)
 		return !isCancelled && (e.State == outbox.Waiting || hasDied)
 	}
@@ -172,14 +177,12 @@ func cancel(ctx context.Context, entries []entry, names []string) error {
 			return unknownID(name)
 		}
 	}
-	var chosen []entry
-	for _, e := range entries {
-		if !slices.ContainsFunc(names, func(name string) bool { return means(name, e) }) {
-			continue
-		}
-		chosen = append(chosen, e)
-		if e.Upload != nil && e.State != outbox.GivenUp {
-			defer e.box.StopUpload(e.ID)()
+	chosen := slices.DeleteFunc(slices.Clone(entries), func(e entry) bool {
+		return !slices.ContainsFunc(names, func(name string) bool { return means(name, e) })
+	})
+	for _, e := range slices.Backward(chosen) { // the end of an upload lets the next letter go
+		if e.State != outbox.GivenUp {
+			defer e.box.Stop(e.ID)()
 		}
 	}
 	var errs []error

@@ -117,7 +117,7 @@ func (p *parcel) post(ctx context.Context) try {
 func (p *parcel) canReshape() bool { return p.draft.fileBytes() > 0 && !p.letter.MayHaveArrived() }
 
 // findTakerOfWhole reports whether a relay that cannot take the parts of a short upload would take its draft in one
-// envelope, as a fallback may. That relay is then called first. A cancellation has removed the parts, and leaves no taker.
+// envelope, as a fallback may. That relay is then called first.
 func (p *parcel) findTakerOfWhole(ctx context.Context) bool {
 	if !p.canReshape() || isLong(p.letter) || ctx.Err() != nil {
 		return false
@@ -126,7 +126,7 @@ func (p *parcel) findTakerOfWhole(ctx context.Context) bool {
 		if !isUnfit(r.last.err) {
 			continue
 		}
-		if c, _ := p.choiceAt(ctx, r); c.shape == whole && p.slot.CheckParts() == nil {
+		if c, _ := p.choiceAt(ctx, r); c.shape == whole {
 			p.taker, r.last = r, try{}
 			return true
 		}
@@ -134,9 +134,12 @@ func (p *parcel) findTakerOfWhole(ctx context.Context) bool {
 	return false
 }
 
-// postMessage calls send, which posts the letter's own envelope. Once it has a connection, the outbox first learns that the
-// letter may arrive, in case the command dies. A full disk does not stop the post.
+// postMessage calls send, which posts the letter's own envelope, unless that is being cancelled. Once it has a connection, the
+// outbox first learns that the letter may arrive, in case the command dies. A full disk does not stop the post.
 func (p *parcel) postMessage(ctx context.Context, send func(context.Context) error) error {
+	if p.slot != nil && p.slot.IsStopped() {
+		return outbox.ErrCancelled
+	}
 	before := p.letter.Posted
 	mark := func(httptrace.GotConnInfo) {
 		p.mu.Lock()

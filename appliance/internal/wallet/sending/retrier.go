@@ -346,7 +346,7 @@ func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
 	e.cause = withSlot(e, func(slot *outbox.Slot, saved outbox.Letter, envelope []byte) error {
 		l, t := p.tryLetter(ctx, slot, saved, envelope) // another command may have gone on with it
 		if errors.Is(t.err, outbox.ErrCancelled) {
-			p.notify.Give(notice.Outbox, "the upload of %s has been cancelled", e)
+			p.notify.Give(notice.Outbox, "%s has been cancelled", e)
 			return nil
 		}
 		t.interrupted = ctx.Err() != nil

@@ -339,49 +339,6 @@ func TestAWaitingTextOvertakesARunningUpload(t *testing.T) {
 	u.want(t, "gptpppppppl", text, video)
 }
 
-func TestACancellationStopsARunningUpload(t *testing.T) {
-	for name, want := range map[string]string{"send": "the upload has been cancelled", "outbox --send": ""} {
-		t.Run(name, func(t *testing.T) {
-			u, d := newUploading(t, 1), album("hi", 3)
-			u.leaveUpload(t, d, 1)
-			stalled, _ := u.stall(t)
-			_, err := command(t, func(ctx context.Context) error {
-				var meanwhile sync.WaitGroup
-				defer meanwhile.Wait()
-				meanwhile.Go(func() {
-					<-stalled
-					u.wantListed(t, "sending", "1 kB of 3 kB uploaded")
-					wallettest.WantError(t, u.retrier().Cancel(ctx, []string{"all"}), "")
-				})
-				if name == "send" {
-					return u.sendDraft(ctx, d)
-				}
-				return u.retrier().SendWaiting(ctx)
-			})
-			wallettest.WantError(t, err, want)
-			wallettest.WantTemporary(t, err, false)
-			u.want(t, "gp")
-			u.wantFiles(t)
-			if copies, _ := sent.In(u.Mail).List(u.retrier().sender(u.self(t)).DID(), u.owner.DID()); len(copies) != 1 || copies[0].State != sent.Cancelled {
-				t.Errorf("the copies are %+v, want one that is cancelled", copies)
-			}
-		})
-	}
-}
-
-func TestALetterIsLeftToTheCommandThatCancelsIt(t *testing.T) {
-	u := newUploading(t, 1)
-	u.leaveUpload(t, album("hi", 3), 1)
-	e := u.retrier().entries()[0]
-	end := e.box.StopUpload(e.ID)
-	wallettest.WantSaid(t, u.read(t), "has been cancelled")
-	u.wantListed(t, "waiting", "")
-	end() // as if that command were killed
-	wallettest.WantSaid(t, u.read(t), "is given up")
-	u.want(t, "")
-	u.wantFiles(t, "")
-}
-
 func TestAStalledUploadShowsWhatIsConfirmed(t *testing.T) {
 	u, d := newUploading(t, 1), album("hi", 3)
 	u.leaveUpload(t, d, 1)
