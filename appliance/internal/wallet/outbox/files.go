@@ -150,7 +150,7 @@ func (s stored) isWhole() bool {
 func (o Outbox) leftovers(id string, l Letter, err error) (files []string) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist) || l.State == Sent:
-		files = []string{o.path(id + partsSuffix), o.path(id + stateSuffix), o.path(id + followedSuffix)}
+		files = []string{o.path(id + partsSuffix), o.path(id + stateSuffix), o.path(id + followedSuffix), o.path(id + stopSuffix + lockSuffix)}
 	case err == nil && l.Upload == nil:
 		files = []string{o.path(id + partsSuffix)}
 	}

@@ -2,6 +2,7 @@ package sending
 
 import (
 	"context"
+	"os"
 	"sync"
 	"testing"
 
@@ -120,4 +121,14 @@ func TestACancelledTextIsNotRetried(t *testing.T) {
 	u.stopAtFirstRequest(t, relayOff)
 	wallettest.WantError(t, u.send(t, Draft{Text: "hi"}), "the message has been cancelled")
 	u.want(t, "t")
+}
+
+func TestTheMarkOfAKilledCancellationGoesWithItsLetter(t *testing.T) {
+	u := newUploading(t, 1)
+	u.leaveUpload(t, album("hi", 3), 1)
+	e := u.retrier().entries()[0]
+	wallettest.WantError(t, os.WriteFile(e.box.Files(e.ID)[0]+".stop.lock", nil, 0o600), "")
+	_, err := command(t, func(ctx context.Context) error { return u.retrier().Cancel(ctx, []string{"all"}) })
+	wallettest.WantError(t, err, "")
+	u.wantFiles(t)
 }

@@ -177,16 +177,21 @@ func cancel(ctx context.Context, entries []entry, names []string) error {
 			return unknownID(name)
 		}
 	}
-	chosen := slices.DeleteFunc(slices.Clone(entries), func(e entry) bool {
-		return !slices.ContainsFunc(names, func(name string) bool { return means(name, e) })
-	})
-	for _, e := range slices.Backward(chosen) { // the end of an upload lets the next letter go
-		if e.State != outbox.GivenUp {
+	var errs []error
+	var busy []entry
+	for _, e := range slices.Backward(entries) { // the end of a letter lets the next one go
+		if !slices.ContainsFunc(names, func(name string) bool { return means(name, e) }) {
+			continue
+		}
+		if slot, err := e.box.Lock(e.ID); err == nil {
+			errs = append(errs, cancelLocked(slot, e))
+			continue
+		}
+		if busy = append(busy, e); e.State != outbox.GivenUp {
 			defer e.box.Stop(e.ID)()
 		}
 	}
-	var errs []error
-	for _, e := range chosen {
+	for _, e := range busy {
 		errs = append(errs, cancelLetter(ctx, e))
 	}
 	return cli.Interrupted(ctx, errors.Join(errs...))
@@ -197,6 +202,11 @@ func cancelLetter(ctx context.Context, e entry) error {
 	if err != nil {
 		return err
 	}
+	return cancelLocked(slot, e)
+}
+
+// cancelLocked removes a letter, and unlocks its slot.
+func cancelLocked(slot *outbox.Slot, e entry) error {
 	defer slot.Unlock()
 	l, err := e.box.Letter(e.ID)
 	switch {
