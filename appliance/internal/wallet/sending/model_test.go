@@ -58,12 +58,13 @@ type history struct {
 	uploading
 	draft Draft
 
-	mu        sync.Mutex                            // guards confirmed during a command
-	confirmed map[string]map[[sha256.Size]byte]bool // the parts that the sender knows each relay to have
-	arrived   *[sha256.Size]byte                    // the digest of the message, until that ends
-	isDamaged bool                                  // the letter may lose its content
-	isHarmed  bool                                  // the open letter may be given up
-	isMended  bool                                  // the relays take all kinds of parts
+	mu         sync.Mutex                            // guards confirmed during a command
+	confirmed  map[string]map[[sha256.Size]byte]bool // the parts that the sender knows each relay to have
+	arrived    *[sha256.Size]byte                    // the digest of the message, until that ends
+	isDamaged  bool                                  // the letter may lose its content
+	isHarmed   bool                                  // the open letter may be given up
+	isMended   bool                                  // the relays take all kinds of parts
+	staysWhole bool                                  // a kill has fixed the shape, so the mended relays take that
 }
 
 // trouble is what happens to a relay after so many posts. -1 also hits the query for its offer.
@@ -108,7 +109,7 @@ func (h *history) run(troubles []trouble, run func(context.Context) error) (isKi
 			switch {
 			case q.kind == 'w' && troubles[i].After < 0 && troubles[i].What == "page":
 				return errorPage
-			case q.kind == 'w':
+			case q.kind == 'w' && !h.staysWhole:
 				return proxyLimit
 			case q.isRaw && offer != rawOffer:
 				h.rt.Errorf("relay %d gets a raw part that it has not announced", i)
@@ -317,6 +318,7 @@ func (h *history) finish() {
 	h.isMended = true
 	h.edit(h.t, func(l *outbox.Letter) { l.NextTry = time.Time{} })
 	before, _ := h.open()
+	h.staysWhole = before.Upload == nil && before.MayHaveArrived()
 	for range 2 { // the first round may give an expired letter up
 		h.run(slices.Repeat([]trouble{{What: "none"}}, len(h.relays)), func(ctx context.Context) error { return h.retrier().SendWaiting(ctx) })
 		h.check(false)
