@@ -135,3 +135,18 @@ func TestAPhotoGoesWholeToAFallbackThatTakesNoRawParts(t *testing.T) {
 		})
 	}
 }
+
+func TestAFailingFallbackDoesNotKeepARefusedMessageWhole(t *testing.T) {
+	for name, fallback := range map[string]answer{"an error page": errorPage, "a size limit": proxyLimit} {
+		t.Run(name, func(t *testing.T) {
+			u, d := newUploading(t, 2), album("hi", 3)
+			u.answerWith(func(q request) answer { return map[byte]answer{'w': proxyLimit, 'g': relayOff}[q.kind] })
+			u.relays[1].answerAll(fallback)
+			wallettest.WantTemporary(t, u.send(t, d), true)
+			u.take()
+			u.answerAll(proxyLimit, 'w')
+			wallettest.WantError(t, u.sendWaiting(t), "")
+			u.want(t, "wgpppl", d)
+		})
+	}
+}

@@ -13,14 +13,19 @@ import (
 )
 
 // postWhole posts the whole envelope to the recipient's routes until one accepts it. If one refuses its size, next is the
-// shape that the draft should get instead.
+// shape that the draft should get instead, also if a later route fails.
 func (p *parcel) postWhole(ctx context.Context) (t try, next shape) {
 	next = whole
 	t = p.overRoutes(ctx, func(r *relay) try {
 		return timed(func() error {
 			err := p.sendOrProbe(ctx, r)
-			if next = whole; transport.FailureIn(err).TooLarge && p.canReshape() {
-				next, err = p.shapeAfter(ctx, r, err)
+			if err == nil || !p.canReshape() {
+				next = whole
+			} else if transport.FailureIn(err).TooLarge {
+				var other shape
+				if other, err = p.shapeAfter(ctx, r, err); other != whole {
+					next = other
+				}
 			}
 			return err
 		})
