@@ -257,7 +257,7 @@ func (h *history) damage() {
 	}
 	path := outbox.In(h.Mail).Files(e.ID)[0] + ".parts"
 	parts, _ := os.ReadFile(path)
-	at := (len(parts) - 1) * rapid.IntRange(0, 10).Draw(h.rt, "tenths") / 10
+	at := max(0, len(parts)-1) * rapid.IntRange(0, 10).Draw(h.rt, "tenths") / 10
 	if len(parts) == 0 || rapid.Bool().Draw(h.rt, "cut") {
 		parts = parts[:at]
 	} else {
