@@ -64,7 +64,8 @@ type history struct {
 	isDamaged  bool                                  // the letter may lose its content
 	isHarmed   bool                                  // the open letter may be given up
 	isMended   bool                                  // the relays take all kinds of parts
-	staysWhole bool                                  // a kill has fixed the shape, so the mended relays take that
+	staysWhole bool                                  // the outbox cannot give the letter another shape, so the mended relays take it whole
+	isRefused  bool                                  // a proxy has refused the whole message
 }
 
 // trouble is what happens to a relay after so many posts. -1 also hits the query for its offer.
@@ -110,6 +111,7 @@ func (h *history) run(troubles []trouble, run func(context.Context) error) (isKi
 			case q.kind == 'w' && troubles[i].After < 0 && troubles[i].What == "page":
 				return errorPage
 			case q.kind == 'w' && !h.staysWhole:
+				h.isRefused = true
 				return proxyLimit
 			case q.isRaw && offer != rawOffer:
 				h.rt.Errorf("relay %d gets a raw part that it has not announced", i)
@@ -224,7 +226,7 @@ func (h *history) sendIt() {
 	s := h.Send
 	s.NoOutbox = rapid.IntRange(0, 3).Draw(h.rt, "flag") == 3
 	if e, _ := h.open(); !e.IsRepeatable(true) { // the command sends another message, so the history of this one ends
-		h.Mail, h.arrived, h.isHarmed, h.isDamaged = h.t.TempDir(), nil, false, false
+		h.Mail, h.arrived, h.isHarmed, h.isDamaged, h.isRefused = h.t.TempDir(), nil, false, false, false
 		s.Mail = h.Mail
 	}
 	isKilled, err := h.run(h.drawTroubles(), func(ctx context.Context) error { return s.sendDraft(ctx, h.draft) })
@@ -318,7 +320,7 @@ func (h *history) finish() {
 	h.isMended = true
 	h.edit(h.t, func(l *outbox.Letter) { l.NextTry = time.Time{} })
 	before, _ := h.open()
-	h.staysWhole = before.Upload == nil && before.MayHaveArrived()
+	h.staysWhole = before.Upload == nil && (before.MayHaveArrived() || !h.isRefused)
 	for range 2 { // the first round may give an expired letter up
 		h.run(slices.Repeat([]trouble{{What: "none"}}, len(h.relays)), func(ctx context.Context) error { return h.retrier().SendWaiting(ctx) })
 		h.check(false)
