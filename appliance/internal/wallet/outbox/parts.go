@@ -198,16 +198,16 @@ func (o Outbox) HasParts(id string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// IsStopped reports whether a command waits to cancel a letter, which must then not be posted.
-func (o Outbox) IsStopped(id string) bool { return o.IsBusy(id + stopSuffix) }
-
-// IsStopped is Outbox.IsStopped for the letter in the slot.
-func (s *Slot) IsStopped() bool { return s.box.IsStopped(s.id) }
+// IsStopped reports whether a command waits to cancel the letter, which must then not be posted. It is false for a nil Slot.
+func (s *Slot) IsStopped() bool { return s != nil && s.box.IsBusy(s.id+stopSuffix) }
 
 // Stop marks a letter as stopped until end is called, and removes its parts. It does not need the letter's lock.
 func (o Outbox) Stop(id string) (end func()) {
 	mark, err := o.Lock(id + stopSuffix)
 	o.removeParts(id) // after a failure, the caller waits for the end of the upload
+	if err != nil {
+		mark, err = o.Lock(id + stopSuffix) // the disk was full, or IsStopped had the lock
+	}
 	if err != nil {
 		return func() {}
 	}

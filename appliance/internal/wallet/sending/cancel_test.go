@@ -26,17 +26,33 @@ func (u uploading) cancelDuring(t *testing.T, run func(context.Context) error, l
 	return err
 }
 
-// stopAtFirstRequest begins to cancel the only letter when the relay gets a request, which then has the given answer.
-func (u uploading) stopAtFirstRequest(t *testing.T, first answer) {
+// stopAtFirstRequest begins to cancel the only letter when the relay gets a request, which then has the given answer. The
+// cancellation dies with the test, or when die is called.
+func (u uploading) stopAtFirstRequest(t *testing.T, first answer) (die func()) {
 	var once sync.Once
+	ends := make(chan func(), 1)
 	u.answerWith(func(request) (given answer) {
 		once.Do(func() {
 			e := u.retrier().entries()[0]
-			t.Cleanup(e.box.Stop(e.ID))
+			ends <- e.box.Stop(e.ID)
 			given = first
 		})
 		return given
 	})
+	die = func() {
+		if len(ends) > 0 {
+			(<-ends)()
+		}
+	}
+	t.Cleanup(die)
+	return die
+}
+
+func (u uploading) wantCancelledCopy(t *testing.T) {
+	t.Helper()
+	if copies, _ := sent.In(u.Mail).List(u.self(t), u.owner.DID()); len(copies) != 1 || copies[0].State != sent.Cancelled {
+		t.Errorf("the copies are %+v, want one that is cancelled", copies)
+	}
 }
 
 func TestACancellationStopsARunningUpload(t *testing.T) {
@@ -54,21 +70,50 @@ func TestACancellationStopsARunningUpload(t *testing.T) {
 			wallettest.WantTemporary(t, err, false)
 			u.want(t, "gp")
 			u.wantFiles(t)
-			if copies, _ := sent.In(u.Mail).List(u.retrier().sender(u.self(t)).DID(), u.owner.DID()); len(copies) != 1 || copies[0].State != sent.Cancelled {
-				t.Errorf("the copies are %+v, want one that is cancelled", copies)
-			}
+			u.wantCancelledCopy(t)
 		})
 	}
 }
 
-func TestALetterIsLeftToTheCommandThatCancelsIt(t *testing.T) {
+func TestALetterThatIsReportedAsCancelledStaysUnsentIfItsCancellationDies(t *testing.T) {
+	for name, d := range map[string]Draft{"text": {Text: "hi"}, "parts": album("hi", 3)} {
+		for _, holder := range []string{"send", "read"} {
+			t.Run(name+" "+holder, func(t *testing.T) {
+				u := newUploading(t, 1)
+				if name == "parts" {
+					u.leaveUpload(t, d, 1)
+				} else {
+					u.answerAll(relayOff)
+					wallettest.WantTemporary(t, u.send(t, d), true)
+				}
+				u.Retry = 60
+				die := u.stopAtFirstRequest(t, relayOff)
+				if holder == "send" {
+					wallettest.WantError(t, u.send(t, d), "the message has been cancelled")
+				} else {
+					wallettest.WantSaid(t, u.read(t), "has been cancelled")
+				}
+				die()
+				u.take()
+
+				wallettest.WantError(t, u.sendWaiting(t), "")
+				u.want(t, "")
+				u.wantCancelledCopy(t)
+				wallettest.WantError(t, u.send(t, d), "")
+				wallettest.WantError(t, u.sendWaiting(t), "")
+				if _, arrivals := u.take(); len(arrivals) != 1 {
+					t.Errorf("the message that is sent anew arrives %d times", len(arrivals))
+				}
+			})
+		}
+	}
+}
+
+func TestAnUploadIsGivenUpIfItsCancellationDiesUnseen(t *testing.T) {
 	u := newUploading(t, 1)
 	u.leaveUpload(t, album("hi", 3), 1)
 	e := u.retrier().entries()[0]
-	end := e.box.Stop(e.ID)
-	wallettest.WantSaid(t, u.read(t), "has been cancelled")
-	u.wantListed(t, "waiting", "")
-	end() // as if that command were killed
+	e.box.Stop(e.ID)()
 	wallettest.WantSaid(t, u.read(t), "is given up")
 	u.want(t, "")
 	u.wantFiles(t, "")
@@ -121,6 +166,15 @@ func TestACancelledTextIsNotRetried(t *testing.T) {
 	u.stopAtFirstRequest(t, relayOff)
 	wallettest.WantError(t, u.send(t, Draft{Text: "hi"}), "the message has been cancelled")
 	u.want(t, "t")
+}
+
+func TestATextThatFailsWhileItIsCancelledDoesNotCountAsWaiting(t *testing.T) {
+	u := newUploading(t, 1)
+	u.answerAll(relayOff)
+	wallettest.WantTemporary(t, u.send(t, Draft{Text: "hi"}), true)
+	u.stopAtFirstRequest(t, relayOff)
+	wallettest.WantError(t, u.sendWaiting(t), "")
+	u.wantCancelledCopy(t)
 }
 
 func TestTheMarkOfAKilledCancellationGoesWithItsLetter(t *testing.T) {

@@ -50,11 +50,6 @@ func (p Retrier) allEntries() ([]entry, error) {
 	return entries, nil
 }
 
-func (e entry) isGone() bool {
-	_, err := e.box.Letter(e.ID)
-	return errors.Is(err, fs.ErrNotExist)
-}
-
 func (e entry) listed() Listed {
 	isSending := e.box.IsSending(e.Letter)
 	if !isSending {
@@ -93,9 +88,8 @@ func (p Retrier) SendWaiting(ctx context.Context) error {
 	}
 	p.retry(ctx, func(l outbox.Letter) bool { return l.Unattended().State != outbox.Started || l.IsTooLate() })
 	waits := func(e entry) bool {
-		isCancelled := e.box.IsStopped(e.ID) || e.isGone() // the cancellation may have ended just now
 		hasDied := e.OutlivesSend() && isInterrupted(e)
-		return !isCancelled && (e.State == outbox.Waiting || hasDied)
+		return e.State == outbox.Waiting || hasDied
 	}
 	switch left := p.entries(); {
 	case slices.ContainsFunc(left, waits):
@@ -203,6 +197,16 @@ func cancelLetter(ctx context.Context, e entry) error {
 		return err
 	}
 	return cancelLocked(slot, e)
+}
+
+// holdCancelled ends the tries of a letter that another command waits to remove, because that command may die first.
+func holdCancelled(slot *outbox.Slot, e entry, l outbox.Letter) {
+	l.State, l.Since = outbox.Held, time.Now()
+	if err := slot.Update(l); err != nil {
+		e.notify.Warn("%s stays in the outbox until the command that cancels it has removed it: %v", e, err)
+		return
+	}
+	e.warnOfState(e.copy().Close(sent.Cancelled))
 }
 
 // cancelLocked removes a letter, and unlocks its slot.

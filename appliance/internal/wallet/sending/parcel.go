@@ -58,8 +58,16 @@ func (p *parcel) update() error {
 	return err
 }
 
-// attempt makes one try, over all routes.
+// attempt makes one try, over all routes. Any failure of a letter that is being cancelled is outbox.ErrCancelled.
 func (p *parcel) attempt(ctx context.Context) try {
+	t := p.lookUpAndPost(ctx)
+	if t.err != nil && p.slot.IsStopped() {
+		return try{err: outbox.ErrCancelled}
+	}
+	return t
+}
+
+func (p *parcel) lookUpAndPost(ctx context.Context) try {
 	if known := p.known; known != nil {
 		p.known = nil
 		return *known
@@ -137,7 +145,7 @@ func (p *parcel) findTakerOfWhole(ctx context.Context) bool {
 // postMessage calls send, which posts the letter's own envelope, unless that is being cancelled. Once it has a connection, the
 // outbox first learns that the letter may arrive, in case the command dies. A full disk does not stop the post.
 func (p *parcel) postMessage(ctx context.Context, send func(context.Context) error) error {
-	if p.slot != nil && p.slot.IsStopped() {
+	if p.slot.IsStopped() {
 		return outbox.ErrCancelled
 	}
 	before := p.letter.Posted

@@ -43,14 +43,14 @@ type try struct {
 	otherOptions bool // a repeat of a waiting letter, with different options
 }
 
-// settle returns l in its state after attempt t: sent, given up, or waiting with any backoff. An interrupted or
-// cancelled attempt changes nothing. First attempts and retries both use it. The caller saves the result and tells the user.
+// settle returns l in its state after attempt t: sent, given up, or waiting with any backoff. An interrupted
+// attempt changes nothing. First attempts and retries both use it. The caller saves the result and tells the user.
 func settle(l outbox.Letter, t try, now time.Time) outbox.Letter {
 	failure := transport.FailureIn(t.err)
 	switch {
 	case t.err == nil:
 		return ended(l, outbox.Sent, nil, now)
-	case t.interrupted, errors.Is(t.err, outbox.ErrCancelled):
+	case t.interrupted:
 		return l
 	case isUseless(t.err):
 		return ended(l, outbox.GivenUp, t.err, now)

@@ -95,22 +95,14 @@ func (p *parcel) upload(command context.Context) try {
 	return t
 }
 
-// check ends the upload if it is cancelled or too late.
+// check ends the upload if it is cancelled, has lost its parts, or is too late.
 func (u *uploader) check() {
 	switch err := u.slot.CheckParts(); {
 	case err != nil:
-		u.fail(err)
+		u.end(err)
 	case !u.deadline.IsZero() && time.Now().After(u.deadline):
 		u.end(errTooLate)
 	}
-}
-
-// fail ends the upload for an error of the outbox. The parts were there when the letter was locked.
-func (u *uploader) fail(err error) {
-	if errors.Is(err, outbox.ErrNoParts) {
-		err = outbox.ErrCancelled
-	}
-	u.end(err)
 }
 
 // saveProgress ignores a failure, which only costs another upload.
@@ -224,7 +216,7 @@ func (u *uploader) postPart(ctx context.Context, r *relay) error {
 		return unfit{fmt.Errorf("the message may have arrived, and %v; if it has not, send it with --again", err)}
 	}
 	if unread, ok := errors.AsType[outboxError](err); ok {
-		u.fail(unread.error)
+		u.end(unread.error)
 		return context.Cause(ctx)
 	}
 	if err != nil {
