@@ -183,19 +183,13 @@ func (s *Slot) Part(u *Upload, i int) ([]byte, error) {
 
 // CheckParts returns ErrCancelled if the letter is stopped, ErrNoParts if its parts are gone, and another error if the whole outbox is.
 func (s *Slot) CheckParts() error {
-	switch hasParts := s.box.HasParts(s.id); { // Stop removes them last
+	switch _, err := os.Lstat(s.box.path(s.id + partsSuffix)); { // Stop sets its mark before it removes them
 	case s.IsStopped():
 		return ErrCancelled
-	case hasParts:
+	case !errors.Is(err, fs.ErrNotExist):
 		return nil
 	}
 	return cmp.Or(s.inPlace(), ErrNoParts)
-}
-
-// HasParts reports false if a letter is known to lack its file of parts.
-func (o Outbox) HasParts(id string) bool {
-	_, err := os.Lstat(o.path(id + partsSuffix))
-	return !errors.Is(err, fs.ErrNotExist)
 }
 
 // IsStopped reports whether a command waits to cancel the letter, which must then not be posted. It is false for a nil Slot.

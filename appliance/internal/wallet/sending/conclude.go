@@ -24,8 +24,7 @@ const (
 // conclude settles the letter after its last try, updates the outbox, and returns the command's error.
 func (o *outgoing) conclude(ctx context.Context, t try) error {
 	if errors.Is(t.err, outbox.ErrCancelled) {
-		holdCancelled(o.slot, o.entry(), o.letter)
-		return t.err
+		return cmp.Or(holdCancelled(o.slot, o.entry(), o.letter), t.err)
 	}
 	hasWaited := o.earlier.State == outbox.Waiting
 	t.bySend, t.interrupted, t.otherOptions = true, ctx.Err() != nil, hasWaited && !reflect.DeepEqual(o.earlier.Options, o.options)

@@ -14,6 +14,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/holdmail/holdmail/appliance/internal/cli/paths"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/outbox"
 	"github.com/holdmail/holdmail/appliance/internal/wallet/wallettest"
 )
@@ -142,7 +143,7 @@ func (h *history) run(troubles []trouble, run func(context.Context) error) (isKi
 				isCancelled = true
 				e, _ := h.open()
 				cancelling.Go(func() { h.retrier().Cancel(h.t.Context(), []string{"all"}) })
-				for outbox.In(h.Mail).HasParts(e.ID) {
+				for paths.Exists(outbox.In(h.Mail).Files(e.ID)[0] + ".parts") {
 					time.Sleep(time.Millisecond)
 				}
 			default:

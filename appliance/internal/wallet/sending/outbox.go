@@ -200,13 +200,13 @@ func cancelLetter(ctx context.Context, e entry) error {
 }
 
 // holdCancelled ends the tries of a letter that another command waits to remove, because that command may die first.
-func holdCancelled(slot *outbox.Slot, e entry, l outbox.Letter) {
+func holdCancelled(slot *outbox.Slot, e entry, l outbox.Letter) error {
 	l.State, l.Since = outbox.Held, time.Now()
 	if err := slot.Update(l); err != nil {
-		e.notify.Warn("%s stays in the outbox until the command that cancels it has removed it: %v", e, err)
-		return
+		return fmt.Errorf("%s stays in the outbox until the command that cancels it has removed it: %w", e, err)
 	}
 	e.warnOfState(e.copy().Close(sent.Cancelled))
+	return nil
 }
 
 // cancelLocked removes a letter, and unlocks its slot.

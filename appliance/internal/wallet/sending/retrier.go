@@ -346,9 +346,12 @@ func (p Retrier) takeTurn(ctx context.Context, e entry) entry {
 	e.cause = withSlot(e, func(slot *outbox.Slot, saved outbox.Letter, envelope []byte) error {
 		l, t := p.tryLetter(ctx, slot, saved, envelope) // another command may have gone on with it
 		if errors.Is(t.err, outbox.ErrCancelled) {
-			holdCancelled(slot, e, l)
-			p.notify.Give(notice.Outbox, "%s has been cancelled", e)
-			return nil
+			if err := holdCancelled(slot, e, l); err != nil {
+				p.notify.Warn("%v", err)
+			} else {
+				p.notify.Give(notice.Outbox, "%s has been cancelled", e)
+			}
+			return nil // it holds up no other letter
 		}
 		t.interrupted = ctx.Err() != nil
 		if p.follows {

@@ -44,7 +44,7 @@ type try struct {
 }
 
 // settle returns l in its state after attempt t: sent, given up, or waiting with any backoff. An interrupted
-// attempt changes nothing. First attempts and retries both use it. The caller saves the result and tells the user.
+// attempt leaves l as it is. First attempts and retries both use it. The caller saves the result and tells the user.
 func settle(l outbox.Letter, t try, now time.Time) outbox.Letter {
 	failure := transport.FailureIn(t.err)
 	switch {
